@@ -1,9 +1,9 @@
-//! What the ledger needs for one Raft entry: when nobody reads, so that its maps change in place, and when a reader holds the
-//! view before it, so that the paths that change are copied.
+//! Benchmarks applying one Raft entry to the ledger. Without readers the maps are updated in place; while a reader
+//! holds the previous view, the modified paths are copied.
 //!
-//! `cargo bench -p portcullis-domain --bench apply`. An entry has 1 or 32 announcements, each of a container that the ledger
-//! has not seen; it holds 0 or 10 000 open inspections at the beginning.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-domain --bench apply`. Each entry announces 1 or 32 new containers. The ledger
+//! starts with 0 or 10 000 open inspections.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 #[path = "support/announcing.rs"]
 mod announcing;
@@ -19,17 +19,17 @@ use portcullis_domain::ledger::Ledger;
 const OPEN: [u64; 2] = [0, 10_000];
 const COMMANDS: [u64; 2] = [1, 32];
 
-/// One entry, as the state machine applies it.
+/// Applies one entry in the same way as the state machine.
 fn apply_entry(ledger: &mut Ledger, entry: Vec<Command>) {
     let commands = entry.len();
     let (outcomes, leaves) = ledger.apply_all(entry);
     assert_eq!(leaves.iter().count(), commands, "{outcomes:?}");
     black_box((outcomes, leaves));
-    // The head is remembered with each entry.
+    // The state machine records the log's root hash after each entry.
     black_box(ledger.log().root());
 }
 
-/// Time of so many entries, one after the other.
+/// Returns the total time to apply `rounds` consecutive entries.
 fn entries(open: u64, commands: u64, rounds: u64, read: bool) -> Duration {
     let mut ledger = ledger(open);
     let mut took = Duration::ZERO;

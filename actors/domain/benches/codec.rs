@@ -1,8 +1,8 @@
-//! Canonical bytes: a command on its way into the Raft log and out of it, the leaf that it gives, and a snapshot.
+//! Benchmarks canonical encoding and decoding of a Raft command, the resulting leaf, and a snapshot.
 //!
 //! `cargo bench -p portcullis-domain --bench codec`. Throughput is in canonical bytes. The snapshot holds 1000 open
 //! inspections.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 #[path = "support/announcing.rs"]
 mod announcing;

@@ -1,9 +1,10 @@
-//! Recorded evidence of all eight modalities, 30 steps for each sensor, to a verified result: the shard fuses it, and the
-//! ledger fuses it again and compares.
+//! Benchmarks fusing the evidence of all eight modalities, with 30 steps per sensor, into a verified verdict. Fusion
+//! runs twice: once as the shard's proposal, and once as the ledger's check.
 //!
-//! `cargo bench -p portcullis-domain --bench fusion`. Sensors speak at the same samples, or each at samples of its own, which
-//! is the worst: the stopping rule is asked at every one of them, and in both cases it never holds.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-domain --bench fusion`. Sensors report either at the same samples or at
+//! staggered samples. The latter is the worst case, because the stopping rule is evaluated at every distinct sample.
+//! The rule never triggers in either case.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use std::hint::black_box;
 
@@ -23,7 +24,7 @@ use portcullis_domain::policy::Policy;
 const NOW: Timestamp = Timestamp(1_767_225_600_000);
 const STEPS: u32 = 30;
 
-/// Weights between release and exam, so that no stopping rule ever holds.
+/// Builds evidence with weights between the release and exam thresholds, so that no stopping rule triggers.
 fn evidence(number: u32, modality: Modality, apart: bool) -> Evidence {
     let manifest = modality == Modality::Manifest;
     let steps = if manifest { 1 } else { STEPS };
@@ -103,7 +104,7 @@ fn inspection(apart: bool) -> Inspection {
     }
 }
 
-/// What the shard proposes, and whether the ledger comes to the same.
+/// Computes the verdict as the shard does, then recomputes and compares it as the ledger does.
 fn verified(ledger: &Ledger, case: &Inspection, policy: &Policy) -> Verdict {
     let proposed = ledger.verdict_of(case, policy);
     let recomputed = ledger.verdict_of(case, policy);

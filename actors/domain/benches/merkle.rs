@@ -1,8 +1,9 @@
-//! The head of the decision log: the hash of a leaf, appending it, and the root after it.
+//! Benchmarks the decision log's Merkle tree: hashing a leaf, appending it and computing the new root.
 //!
-//! `cargo bench -p portcullis-domain --bench merkle`. A leaf has 512 bytes. How many hashes an append and a root take depends on
-//! the ones in the size: half of 20 bits on average in a log of a million, all of them at the worst.
-#![allow(missing_docs, reason = "a bench has no interface")]
+//! Run with `cargo bench -p portcullis-domain --bench merkle`. Leaves are 512 bytes. The number of hashes per append
+//! and root depends on the set bits in the tree size: for a million leaves, half of the 20 bits on average and all of
+//! them in the worst case.
+#![allow(missing_docs, reason = "benchmarks have no public API")]
 
 use std::hint::black_box;
 
@@ -10,7 +11,6 @@ use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, 
 use portcullis_domain::merkle::{Frontier, leaf_hash, leaf_hashes};
 
 const LEAF: [u8; 512] = [7; 512];
-/// One entry of the Raft log.
 const LEAVES: u64 = 32;
 /// A million, and the next size at which every bit is set.
 const SIZES: [u64; 2] = [1_000_000, (1 << 20) - 1];

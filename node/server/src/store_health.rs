@@ -1,4 +1,5 @@
-//! The known faults of this node's stores. Heartbeats carry them to `cluster status` and to the leader's alarms.
+//! Tracks faults in this node's stores. Heartbeats report them to `cluster status` and to the leader, which raises
+//! alarms.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,7 +11,7 @@ use tokio::time::Instant;
 /// Each fault with the time of its last report.
 type Faults = BTreeMap<(StoreKind, StoreCondition), (StoreFault, Instant)>;
 
-/// The faults of one process. Clones share them.
+/// The active store faults of one process. Clones share state.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct StoreHealth(Arc<Mutex<Faults>>);
 
@@ -19,7 +20,8 @@ impl StoreHealth {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Records a fault. It keeps its first cause, so that varying errors do not renew its alarm.
+    /// Records a fault. Repeated reports retain the first cause, so that varying error texts do not raise the alarm
+    /// again.
     pub(crate) fn report(&self, store: StoreKind, condition: StoreCondition, cause: &str) {
         let now = Instant::now();
         let first = || {
@@ -34,7 +36,7 @@ impl StoreHealth {
         self.lock().entry((store, condition)).or_insert_with(first).1 = now;
     }
 
-    /// Ends a fault unless it was reported within the last `quiet`.
+    /// Clears a fault unless it was reported within the last `quiet_period`.
     pub(crate) fn clear(&self, store: StoreKind, condition: StoreCondition, quiet: Duration) {
         let mut faults = self.lock();
         if faults
@@ -42,7 +44,7 @@ impl StoreHealth {
             .is_some_and(|(_, last)| last.elapsed() >= quiet)
         {
             faults.remove(&(store, condition));
-            tracing::info!(store = store.directory(), ?condition, "the fault of a store has ended");
+            tracing::info!(store = store.directory(), ?condition, "store fault cleared");
         }
     }
 
@@ -58,7 +60,7 @@ impl StoreHealth {
         );
     }
 
-    /// The worst fault of each store.
+    /// Returns the most severe fault of each store.
     pub(crate) fn faults(&self) -> Vec<StoreFault> {
         let mut faults = Vec::from_iter(self.lock().values().map(|(fault, _)| fault.clone()));
         faults.dedup_by_key(|fault| fault.store);
@@ -66,10 +68,11 @@ impl StoreHealth {
     }
 }
 
-/// A node has been up this long before it scrubs, so that its start comes first.
+/// Delays the first scrub so that it does not compete with startup.
 pub(crate) const FIRST_SCRUB_AFTER: Duration = Duration::from_secs(5);
 
-/// The pause after a scrub that `took` so long: a thousand times that, between a minute and a day.
+/// Returns the pause before the next scrub: 1,000 times the last scrub's duration, clamped to between a minute and a
+/// day.
 pub(crate) fn scrub_interval(took: Duration) -> Duration {
     (took * 1000).clamp(Duration::from_secs(60), Duration::from_secs(24 * 3600))
 }

@@ -1,4 +1,4 @@
-//! The files by which a promoted standby succeeds its cluster.
+//! On-disk state of a standby promotion, in which the standby starts a new cluster that supersedes the old one.
 //!
 //! | in the data directory | meaning |
 //! |---|---|
@@ -25,10 +25,10 @@ const PROMOTED: &str = "promoted";
 const INSTALLED: &str = "promoted.done";
 const PROMOTED_FROM: &str = "meta/promoted-from";
 const SUPERSEDED: &str = "meta/superseded";
-/// The reason with which a heartbeat of a former cluster is refused.
+/// Error reason for rejecting a heartbeat from a superseded cluster.
 const REASON: &str = "CLUSTER_SUPERSEDED";
 
-/// What a running node knows about promotions.
+/// The promotion state of a running node.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Succession {
     /// None on a simulated disk.
@@ -37,7 +37,7 @@ pub(crate) struct Succession {
 }
 
 impl Succession {
-    /// Waits for a promotion that is running, and completes one that was interrupted. Fails if the cluster was superseded.
+    /// Waits for a running promotion and completes an interrupted one. Fails if the cluster was superseded.
     pub(crate) async fn open(disk: &dyn Disk, data_dir: &Path) -> anyhow::Result<Self> {
         if !disk.is_real() {
             return Ok(Self::default());
@@ -56,7 +56,7 @@ impl Succession {
         })
     }
 
-    /// Whether this node was promoted from that cluster.
+    /// Returns whether this node was promoted from `cluster`.
     pub(crate) fn supersedes(&self, cluster: ClusterId) -> bool {
         self.former.contains(&cluster)
     }
@@ -71,7 +71,8 @@ impl Succession {
         }
     }
 
-    /// If a peer responded with [`refusal`], keeps this node from starting again and returns why it has to stop.
+    /// If `status` is a peer's [`refusal`], writes the marker that prevents this node from restarting and returns the
+    /// shutdown reason.
     pub(crate) fn superseded_by(&self, status: &Status) -> Option<String> {
         status.get_details_error_info().filter(|info| info.reason == REASON)?;
         if let Some(data_dir) = &self.data_dir
@@ -83,7 +84,7 @@ impl Succession {
     }
 }
 
-/// The response of the promoted `node` of `cluster` to a node of a former cluster.
+/// Builds the error that the promoted `node` of `cluster` returns to nodes of a superseded cluster.
 pub(crate) fn refusal(node: NodeId, cluster: ClusterId) -> Status {
     let why = format!(
         "this node's cluster was superseded by cluster {cluster} when the standby {node} was promoted. Move the data \
@@ -101,7 +102,8 @@ pub(crate) fn check_not_superseded(data_dir: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes a standby close its data directory, and keeps it from opening it until the file is dropped.
+/// Takes the lock that makes a standby close its data directory. The directory stays closed until the returned file is
+/// dropped.
 pub(crate) fn pause(data_dir: &Path) -> io::Result<File> {
     let directory = File::open(data_dir.join("raft"))?;
     directory.lock().map(|()| directory)
@@ -117,7 +119,7 @@ fn former_clusters(data_dir: &Path) -> Vec<ClusterId> {
     text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
-/// Adds to the `staged` files that the node supersedes `former`.
+/// Records in the `staged` directory that this node supersedes `former`.
 pub(crate) fn stage(data_dir: &Path, staged: &Path, former: ClusterId) -> io::Result<()> {
     let ids = former_clusters(data_dir).into_iter().chain([former]);
     let lines = String::from_iter(ids.map(|id| id.to_string() + "\n"));
@@ -190,7 +192,7 @@ mod tests {
         write(&staged, &["snap/7.snap", "tlog/1.bundle", "meta/node"], "new");
         stage(data, &staged, former).unwrap();
         commit(data, &staged).unwrap();
-        // This obstacle fails the last step.
+        // A directory in place of the file makes the last step fail.
         fs::create_dir(data.join("meta/node")).unwrap();
         Succession::open(&StdDisk, data).await.unwrap_err();
         fs::remove_dir(data.join("meta/node")).unwrap();

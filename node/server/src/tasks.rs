@@ -1,5 +1,7 @@
-//! A node's background tasks by name. One that panics is restarted, counted, and shown in `cluster status`; so is one whose
-//! retries keep failing.
+//! Supervises a node's named background tasks.
+//!
+//! A task that panics is restarted. Panics and failed attempts are counted, and `cluster status` lists tasks that
+//! panicked recently or keep failing.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -13,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-/// Between a panic and the restart.
+/// Delay before restarting a task that panicked.
 const RESTART_AFTER: Duration = Duration::from_secs(1);
 /// How long a task counts as failing after a panic.
 const FAILING_FOR: Duration = Duration::from_secs(600);
@@ -26,18 +28,18 @@ tokio::task_local! {
     static CURRENT: (Tasks, &'static str);
 }
 
-/// The tasks of one process. Clones share them.
+/// The task registry of one process. Clones share state.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tasks(Arc<Mutex<BTreeMap<&'static str, Record>>>);
 
-/// What is known of one task.
+/// Health and progress of one task.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Record {
     pub(crate) panics: u64,
     last_panic: Option<Instant>,
     /// Errors that were followed by a retry.
     pub(crate) errors: u64,
-    /// The first and the last error since the task last made progress.
+    /// Times of the first and last error since the task last made progress.
     erring: Option<(Instant, Instant)>,
     /// The next log entry, if the task is a projection.
     pub(crate) cursor: Option<u64>,
@@ -52,17 +54,18 @@ impl Record {
 }
 
 impl Tasks {
-    /// The tasks of the process that is being started, or that the caller is a task of; otherwise a new set.
+    /// Returns the process's registry when called during startup or from a supervised task, and an empty registry
+    /// otherwise.
     pub(crate) fn current() -> Self {
         CURRENT.try_with(|(tasks, _)| tasks.clone()).unwrap_or_default()
     }
 
-    /// Runs the start of a process, with a new set of tasks as [`Self::current`].
+    /// Runs a process's startup future with a fresh registry as [`Self::current`].
     pub(crate) fn of_new_process<F: Future>(start: F) -> impl Future<Output = F::Output> {
         CURRENT.scope((Self::default(), "start"), start)
     }
 
-    /// Runs what `start` returns until it ends, and again after each panic until `stop`.
+    /// Spawns the future returned by `start`, and restarts it after each panic until `stop` is cancelled.
     pub(crate) fn spawn(
         &self,
         name: &'static str,
@@ -79,7 +82,7 @@ impl Tasks {
         self.lock().clone()
     }
 
-    /// The tasks that have panicked lately, or whose retries keep failing.
+    /// Returns the names of tasks that panicked recently or whose retries keep failing.
     pub(crate) fn failing(&self) -> Vec<String> {
         let lately = |record: &Record| {
             record.last_panic.is_some_and(|at| at.elapsed() < FAILING_FOR)
@@ -98,7 +101,7 @@ impl Tasks {
     }
 }
 
-/// Runs `work`. A panic is counted against the current task, and gives false.
+/// Runs `work` and returns `false` if it panicked. The panic is counted against the current task.
 pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
     let survived = AssertUnwindSafe(work).catch_unwind().await.is_ok();
     if !survived {
@@ -111,7 +114,7 @@ pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
     survived
 }
 
-/// Runs a long read on a thread of its own. Unlike the runtime's blocking threads, it does not delay a shutdown.
+/// Runs a long read on a dedicated thread which, unlike the runtime's blocking threads, does not delay shutdown.
 #[allow(
     clippy::disallowed_methods,
     reason = "only for real files, which the simulation does not have"
@@ -127,7 +130,7 @@ pub(crate) fn set_cursor(next: u64) {
     update(|_, record| record.cursor = Some(next));
 }
 
-/// Says that the current task has no work, and so neither lag nor a standing error.
+/// Marks the current task as idle, clearing its cursor (and thus its lag) and its error streak.
 pub(crate) fn set_idle() {
     update(|_, record| (record.cursor, record.erring) = (None, None));
 }
@@ -141,8 +144,10 @@ pub(crate) fn attempted(succeeded: bool) {
     });
 }
 
-/// Makes a task leader-only: runs `work` for each term in which `node` leads, until `stop`. The token that `work` gets is cancelled
-/// when that term ends. It is not a fence: the next leader may start before `work` has returned.
+/// Runs `work` once for each term in which `node` is the leader, until `stop` is cancelled.
+///
+/// The token passed to `work` is cancelled when the term ends. This provides no fencing: the next leader may start
+/// before `work` has returned.
 pub(crate) async fn while_leader<F: Future<Output = ()>>(
     node: u64,
     mut leadership: watch::Receiver<Leadership>,
@@ -174,7 +179,7 @@ pub(crate) async fn while_leader<F: Future<Output = ()>>(
     }
 }
 
-/// Does nothing outside a supervised task.
+/// Updates the current task's stats. Does nothing outside a supervised task.
 fn update(change: impl FnOnce(&'static str, &mut Record)) {
     let _ = CURRENT.try_with(|(tasks, name)| change(name, tasks.lock().entry(name).or_default()));
 }

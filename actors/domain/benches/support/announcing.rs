@@ -1,4 +1,4 @@
-//! Announcements as a terminal makes them.
+//! Benchmark fixtures: typical announcements from a terminal.
 
 use portcullis_domain::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
@@ -10,7 +10,7 @@ use portcullis_driver::{LedgerDriver, Version};
 /// 2026-01-01.
 const BEGIN: u64 = 1_767_225_600_000;
 
-/// The announcement of this number: one container, one kind of goods, one party.
+/// Builds the announcement of container `number`, with one goods item and one party.
 pub(crate) fn announce(number: u64) -> Command {
     let body = ExternalBody::Announce(Announcement {
         equipment: EquipmentId::new(&format!("ABCU{number:07}")).unwrap(),
@@ -55,7 +55,7 @@ fn command(body: CommandBody) -> Command {
     }
 }
 
-/// A ledger that was founded and holds so many open inspections.
+/// Builds a bootstrapped ledger with `open` open inspections.
 pub(crate) fn ledger(open: u64) -> Ledger {
     let mut ledger = LedgerDriver::at(Version::V1).ledger;
     for number in 0..open {

@@ -1,4 +1,5 @@
-//! An action that takes two officers was requested by one and approved in time by another (P15).
+//! Checks that each four-eyes action was requested by one officer and approved by another before the request expired
+//! (P15).
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::approval::RequestKey;
 use crate::screening::targeting::Action;
 
-/// Who requested each action, and until when that counts; none if the request is used up or outdated.
+/// The requester and expiry time of each action's request, or `None` if the request was consumed or invalidated.
 #[derive(Debug, Default)]
 pub(super) struct Approvals(BTreeMap<Action, Option<(Principal, Timestamp)>>);
 
@@ -20,7 +21,8 @@ impl Approvals {
         };
         match &leaf.event {
             Event::ApprovalRequested { action, ends, .. } => {
-                // In a whole log, an unknown request counts as little as one that is used up or expired.
+                // With the complete log, an unknown request is as invalid as a consumed or expired one, so those can be
+                // pruned.
                 if seen.is_all() {
                     self.0
                         .retain(|_, request| request.as_ref().is_some_and(|(_, ends)| leaf.at < *ends));
@@ -49,7 +51,7 @@ impl Approvals {
                 request: RequestKey::Action(action),
                 ..
             } => self.outdate(action),
-            // The first officer has not seen these controls, or this hold.
+            // A new selection or hold invalidates the request, because the first officer has not seen it.
             &Event::Selected { inspection, .. } => self.outdate(&Action::Waive { inspection }),
             Event::HoldPlaced { equipment, .. } => self.outdate(&Action::LiftHold {
                 equipment: equipment.clone(),

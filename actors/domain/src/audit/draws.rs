@@ -1,4 +1,5 @@
-//! Random draws: each is proved under the logged key, follows the logged rates, and is the only one of its visit (P15).
+//! Checks that each random draw has a valid proof under the logged key, follows the logged rates, and is the only draw
+//! for its visit (P15).
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,14 @@ use crate::screening::policy::Policy;
 use crate::screening::selection::draw::{PublicKey, input, verify};
 use crate::screening::selection::{Channel, Draw, Selection};
 
-/// The shares of a selective policy that are drawn, in millionths.
+/// The random sampling rates of a selective policy, in parts per million.
 #[derive(Debug, Clone, Copy)]
 struct Rates {
     examination: u32,
     scan: u32,
 }
 
-/// The key and the rates, as far as they were seen.
+/// The draw key and sampling rates found in the audited entries so far.
 #[derive(Debug, Default)]
 pub(super) struct Draws {
     /// The proof of the current entry is already verified.
@@ -27,14 +28,14 @@ pub(super) struct Draws {
     rates: Option<Rates>,
 }
 
-/// A selection, and what is known of its visit.
+/// A selection to check, with the context of its visit.
 pub(super) struct Drawn<'a> {
     pub(super) inspection: InspectionNo,
     pub(super) equipment: &'a EquipmentId,
     pub(super) selection: &'a Selection,
-    /// The draw that the container already had, under this announcement or a withdrawn one.
+    /// The container's previous draw, from this announcement or a withdrawn one.
     pub(super) earlier: Option<&'a Draw>,
-    /// It is certainly the first selection of its inspection.
+    /// True if this is known to be the inspection's first selection.
     pub(super) first: bool,
 }
 
@@ -59,7 +60,7 @@ impl Draws {
         Some(rates)
     }
 
-    /// Whether the active policy is known to be selective.
+    /// Returns whether the active policy is known to be selective.
     pub(super) fn are_due(&self) -> bool {
         self.rates.is_some()
     }
@@ -78,7 +79,7 @@ impl Draws {
                 if !self.proved && !is_proved(draw, equipment) {
                     found("has a draw that its proof does not give");
                 }
-                // A draw for a visit from before the audit began may be older than every key that was seen.
+                // A visit that predates the audited range may have been drawn under a key that the audit has not seen.
                 let is_new = seen.all_of(draw.visit);
                 if is_new && draw.visit != inspection {
                     found(&format!("has the draw of {}, which it does not inherit", draw.visit));

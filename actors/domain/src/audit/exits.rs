@@ -1,4 +1,4 @@
-//! Who may leave the port.
+//! Checks that only cleared containers leave the port, and that only observe-only lanes record observations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,20 +14,20 @@ use crate::sensing::scan::Origin;
 #[derive(Debug, Default)]
 pub(super) struct Exits {
     free: BTreeSet<InspectionNo>,
-    /// Those of them that leave with customs, whatever hold is placed on them.
+    /// The subset of `cleared` that leaves in customs custody, regardless of any hold.
     seized: BTreeSet<InspectionNo>,
-    /// They end whatever was decided: there is nothing that could leave.
+    /// Exercises may end regardless of the decision, since there is no real container.
     exercises: BTreeSet<InspectionNo>,
-    /// Whether each lane is observe-only, as far as that was seen.
+    /// Whether each lane is observe-only, for lanes whose mode appears in the audited entries.
     observing: BTreeMap<LaneId, bool>,
-    /// The lane of each pass under way.
+    /// The lane of each pass in progress.
     passes: BTreeMap<InspectionNo, LaneId>,
-    /// The lanes of the scans of each open inspection, by the id of the scan.
+    /// For each open inspection, maps scan ids to their lanes.
     scans: BTreeMap<InspectionNo, BTreeMap<Digest, LaneId>>,
 }
 
 impl Exits {
-    /// Only an observe-only lane may replace a conclusion by a proposal.
+    /// Checks that only observe-only lanes record an observation in place of a conclusion.
     fn follow_modes(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         match &leaf.event {
             Event::LaneModeSet { lane, observe_only, .. } => drop(self.observing.insert(*lane, *observe_only)),
@@ -155,7 +155,7 @@ impl Exits {
             {
                 self.free.remove(inspection);
             }
-            // A find that turns up after the release.
+            // A find recorded after a release revokes the release.
             Event::ExaminationRecorded {
                 inspection,
                 examination,

@@ -1,4 +1,5 @@
-//! Fencing audit: every entry of an actor carries the epoch of its live placement at that point in the log.
+//! Checks that every entry written by an actor carries the epoch of the actor's live placement at that point in the
+//! log.
 
 use std::collections::BTreeMap;
 

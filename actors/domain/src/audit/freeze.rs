@@ -1,4 +1,4 @@
-//! Nothing leaves a restored cluster until two officers have confirmed (P23).
+//! Checks that, after a restore, no container leaves until two officers have confirmed the recovery (P23).
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,6 @@ use crate::screening::approval::RequestKey;
 #[derive(Debug, Default)]
 pub(super) struct Freeze {
     enforced: bool,
-    /// When the current freeze began.
     since: Option<Timestamp>,
     first: Option<Principal>,
     /// Exercises, and containers that had left before the restore.

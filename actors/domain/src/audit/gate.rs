@@ -1,4 +1,5 @@
-//! Nothing is released past an open entry of the release gate (P19). `selections.rs` covers customs' holds and controls.
+//! Checks that no container is released while a release condition is unmet (P19). `selections.rs` covers customs holds
+//! and controls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,10 +17,10 @@ use crate::screening::targeting::Action;
 use crate::screening::visit::{Cause, NqrStatus, StopKey};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-/// An open inspection whose announcement was seen.
+/// An open inspection that was announced within the audited range.
 #[derive(Debug, Default)]
 struct Visit {
-    /// Some document has named its goods, or called it empty.
+    /// A document has listed the goods or declared the container empty.
     declared: bool,
     drawn: bool,
     hits: BTreeMap<Digest, ListName>,
@@ -35,22 +36,21 @@ struct Visit {
     on_board: bool,
     neutrons: bool,
     gamma: bool,
-    /// Its conclusion has a radiation alarm.
+    /// The conclusion includes a radiation alarm.
     radiation: bool,
     nqr_ordered: bool,
     nqr_alarm: bool,
     exercise: bool,
     stops: BTreeSet<StopKey>,
-    /// Its scans, and whether each is suspicious and no officer has released the container since.
+    /// For each scan, true if it is suspicious and no officer has released the container since.
     scans: BTreeMap<Digest, bool>,
     unannounced: bool,
-    /// Two officers have disagreed, so the next ruling is a third one's.
+    /// Two officers disagreed, so the next ruling comes from a third officer.
     disagreed: bool,
-    /// It may leave. A selection that changes nothing about that repeats the stage.
+    /// The container may leave. Distinguishes a new release from a selection that only repeats the `Released` stage.
     cleared: bool,
 }
 
-/// Who releases a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum By {
     System,
@@ -88,7 +88,7 @@ impl Gate {
             | Event::VisitClosed { inspection, .. } => {
                 self.visits.remove(inspection);
             }
-            // The freeze leaves decisions as they are.
+            // A release freeze does not change decisions.
             Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
                 let Some(no) = event.subjects().inspections.first().copied() else {
@@ -122,7 +122,8 @@ impl Gate {
 }
 
 impl Visit {
-    /// Some if the event releases the container. An emergency release raises an alarm instead.
+    /// Applies the event and, if it is a release, returns the releasing party. Emergency releases are exempt because
+    /// they raise an alarm.
     fn follow(&mut self, event: &Event) -> Option<By> {
         match event {
             Event::AnnouncedAgain { findings, .. } | Event::Disputed { findings, .. } => self.note(findings),
@@ -173,8 +174,9 @@ impl Visit {
                 }
             }
             Event::ScanRecorded { scan, result, .. } => {
-                // The first documents may explain what a scan shows, and an officer may have cleared an earlier revision.
-                // After an examination, a scan may show again what was examined; `Replay` checks that.
+                // A suspicion can lapse: the first documents may explain the scan, or an officer may have cleared an
+                // earlier revision. A scan after an examination may also flag the examined cargo again; `Replay` checks
+                // that case.
                 let is_examined = self.examined && self.cleared && !self.found;
                 let flagged = result.verdict.tier > Tier::Release && !is_examined;
                 let suspicious = self.scans.entry(scan.id).or_insert(flagged);

@@ -1,7 +1,8 @@
-//! Nothing is released with an unread image, and nobody alone overrules an analyst (P19).
+//! Checks that no container is released with an unread image, and that no single person overrules an image analyst
+//! (P19).
 //!
-//! Under a policy that has every image read, the images are taken from the evidence. Which ones other policies choose is
-//! left to [`Replay`](crate::ledger::Replay).
+//! If the policy requires every image to be read, the expected images are derived from the evidence. Under other
+//! policies, the choice of images is checked by [`Replay`](crate::ledger::Replay).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,30 +14,30 @@ use crate::screening::images::is_defective;
 use crate::screening::policy::CERTAIN_PPM;
 use crate::sensing::evidence::Modality;
 
-/// An open inspection whose announcement was seen.
+/// An open inspection that was announced within the audited range.
 #[derive(Debug, Default)]
 struct Visit {
-    /// The scans and passes that show it.
+    /// The scans and passes that produced an image of the container.
     images: Vec<ImageSource>,
     read: Vec<ImageSource>,
-    /// By the entry that opened each.
+    /// Keyed by the log entry that opened the review.
     open: BTreeMap<u64, (ImageSource, Vec<ImageReading>)>,
-    /// The worst verdict with which an analyst has stopped it since its last release.
+    /// The worst analyst verdict that has stopped the container since its last release.
     stopped: Option<ImageVerdict>,
-    /// The worst such verdict that no examination or rescan has answered.
+    /// The worst such verdict not yet resolved by an examination or rescan.
     unanswered: Option<ImageVerdict>,
-    /// Two officers have disagreed, so the next ruling is a third one's.
+    /// Two officers disagreed, so the next ruling comes from a third officer.
     disagreed: bool,
-    /// The images that are read while the truck drives on. A later conclusion has to wait for them.
+    /// Images that are read while the truck drives on. They block only a later conclusion.
     unawaited: Vec<ImageSource>,
-    /// Since its last release, an officer has ordered a rescan or an image file was defective.
+    /// Since the last release, an officer has ordered a rescan or an image file was defective.
     image_replaceable: bool,
     cleared: bool,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct ImageReviews {
-    /// The policies that have every image read.
+    /// The policies that require every image to be read.
     strict: BTreeSet<Digest>,
     reads_all: bool,
     visits: BTreeMap<InspectionNo, Visit>,
@@ -60,7 +61,7 @@ impl ImageReviews {
             } if !is_exercise(findings) => {
                 self.visits.insert(*inspection, Visit::default());
             }
-            // The freeze leaves decisions as they are.
+            // A release freeze does not change decisions.
             Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
                 if let Some(no) = event.closes() {
@@ -171,7 +172,7 @@ impl Visit {
         let mut unread = unread.chain(self.open.values().map(|(source, _)| source));
         let is_unread = unread.any(|one| !self.unawaited.contains(one));
         match event {
-            // An emergency release raises an alarm instead.
+            // Emergency releases are exempt because they raise an alarm.
             Event::Ruled { first: None, .. } => None,
             _ if is_unread && !was_cleared => Some("is released with an unread image"),
             _ if stopped.is_some() && !is_replaced && officers == 0 => {

@@ -1,4 +1,4 @@
-//! Which container is on which lane.
+//! Checks that a container is on at most one lane, and that a lane scans one container at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +8,12 @@ use crate::freight::equipment::EquipmentId;
 use crate::log::event::{Event, Leaf};
 use crate::sensing::lane::DeviceKind;
 
-/// What a lane has.
+/// The containers and devices currently on a lane.
 #[derive(Debug, Default)]
 struct OnLane {
     called: Option<InspectionNo>,
     in_pass: Option<InspectionNo>,
-    /// What measures there, under whatever keys; none if its definition was not seen.
+    /// The lane's devices, ignoring their keys. `None` if the lane was defined before the audited range.
     devices: Option<BTreeSet<(DeviceId, DeviceKind)>>,
 }
 
@@ -56,7 +56,7 @@ impl Lanes {
                 claimed,
             } => {
                 match self.lane_of(*inspection) {
-                    // It stands before another lane than the one that it was called up to.
+                    // The container arrived at a different lane from the one it was called up to.
                     Some(other) if *claimed && self.lanes[&other].in_pass != Some(*inspection) => {
                         self.leave(*inspection)
                     }

@@ -1,7 +1,7 @@
-//! The promises that the decision log alone can be held against.
+//! Checks the invariants that can be verified from the decision log alone.
 //!
-//! They are followed from the leaves by rules of their own and never by the ledger's, so that a mistake of the ledger shows. The
-//! simulation, the fault tests and drills all judge by these.
+//! The checks are implemented independently of the ledger's rules, so that they expose bugs in the ledger. The
+//! simulation, the fault tests and drills all use them.
 
 mod approvals;
 mod draws;
@@ -30,33 +30,34 @@ use crate::log::event::{Event, Leaf};
 use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
 
-/// What an audit looks for.
+/// An invariant checked by the audit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Promise {
-    /// P2: an inspection has one conclusion at most.
+    /// P2: an inspection has at most one conclusion.
     OneConclusion,
-    /// P4: a container is on one lane at most, and a lane scans one at a time.
+    /// P4: a container is on at most one lane, and a lane scans one container at a time.
     OneLane,
     /// P5: an actor that has lost its placement changes nothing.
     Fenced,
-    /// P7: nothing leaves that is not released, seized, or observed on an observe-only lane.
+    /// P7: a container leaves only if it was released, seized, or observed on an observe-only lane.
     LeavesFree,
-    /// P15: nobody alone takes a container out of a selection, redraws it or lifts its hold.
+    /// P15: no single person can deselect a container, repeat its draw or lift its hold.
     SelectionStands,
-    /// P19: nothing is released while the release gate has an open entry, of which the freeze after a restore is one (P23).
+    /// P19: no container is released while a release condition is unmet. This includes the freeze after a restore
+    /// (P23).
     ReleaseGate,
 }
 
-/// An entry that breaks a promise.
+/// A violation of an invariant by a log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Breach {
-    /// Which promise.
+    /// The violated invariant.
     pub promise: Promise,
-    /// The entry, and what is wrong with it.
+    /// The entry number and a description of the violation.
     pub what: String,
 }
 
-/// From where on an audit has seen the log.
+/// The range of the log that an audit covers.
 #[derive(Debug, Clone, Copy)]
 enum Coverage {
     All,
@@ -68,7 +69,8 @@ impl Coverage {
         matches!(self, Self::All)
     }
 
-    /// Whether what was not seen of this inspection has not happened. It has the number of the command that opened it.
+    /// Returns whether the range includes the inspection's entire history. An inspection's number is that of the
+    /// command that opened it.
     fn all_of(self, inspection: InspectionNo) -> bool {
         match self {
             Self::All => true,
@@ -77,12 +79,14 @@ impl Coverage {
     }
 }
 
-/// Follows a log without gaps, from whichever entry on. Of what had begun before that entry it finds only contradictions among the
-/// entries that it has seen. From entry 0 on, its memory is bounded by the open inspections and the recent withdrawals.
+/// Audits consecutive log entries, starting at any entry.
+///
+/// For activity that began before the first entry, only contradictions among the audited entries are detected. When the
+/// audit starts at entry 0, memory use is bounded by the number of open inspections and recent withdrawals.
 #[derive(Debug, Default)]
 pub struct Audit {
     seen: Option<Coverage>,
-    /// The entries between those of one case are missing.
+    /// The input contains only one case's entries, so it has gaps.
     one_case: bool,
     /// The open inspections, with the entry of their conclusion.
     concluded: BTreeMap<InspectionNo, Option<u64>>,
@@ -99,7 +103,7 @@ pub struct Audit {
 }
 
 impl Audit {
-    /// Follows only the entries of one case and its configuration, and so checks neither lanes nor placements.
+    /// Creates an audit for only the entries of one case and its configuration. Lane and placement checks are skipped.
     pub fn of_case(inspection: InspectionNo) -> Self {
         Self {
             seen: Some(Coverage::Since(CommandNo(inspection.0))),
@@ -108,13 +112,13 @@ impl Audit {
         }
     }
 
-    /// Takes in the next entry.
+    /// Checks the next entry.
     pub fn follow(&mut self, entry: u64, leaf: &Leaf) {
         self.selections.draws.proved = false;
         self.check(entry, leaf);
     }
 
-    /// The same without verifying the proof of a draw again.
+    /// Like `follow`, but skips the draw proof, which has already been verified.
     pub fn follow_proved(&mut self, entry: u64, leaf: &Proved) {
         self.selections.draws.proved = true;
         self.check(entry, leaf.leaf());
@@ -173,13 +177,13 @@ impl Audit {
         self.selections.follow(leaf, seen, &mut found);
     }
 
-    /// What was found so far, in the order of the log.
+    /// Returns the violations found so far, in log order.
     pub fn breaches(&self) -> &[Breach] {
         &self.breaches
     }
 }
 
-/// Whether a barrier may open for a container by this leaf (P7).
+/// Returns whether `leaf` authorises opening a barrier for this container (P7).
 pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
     let opens = match &leaf.event {
         // A repeat pass of a container that stays released.

@@ -1,4 +1,5 @@
-//! Selections and holds: controls never fall but by a waiver, and nothing is released or leaves while one is outstanding (P15).
+//! Audits selections and holds: controls are dropped only by a waiver, and no container is released or leaves while a
+//! control is outstanding (P15).
 
 #[cfg(test)]
 mod tests;
@@ -18,10 +19,10 @@ use crate::screening::selection::{Controls, Draw};
 use crate::screening::targeting::Action;
 use crate::screening::visit::Closure;
 
-/// How long a withdrawn container has to keep its draw and its controls, in milliseconds: 90 days.
+/// A withdrawn container that is announced again within 90 days inherits its draw and controls.
 const INHERITED_MS: u64 = 90 * 24 * 3600 * 1000;
 
-/// What a later selection of a container has to keep.
+/// The controls and draw that any later selection of the container must preserve.
 #[derive(Debug)]
 struct Floor {
     controls: Controls,
@@ -31,14 +32,14 @@ struct Floor {
 /// An open inspection.
 #[derive(Debug, Default)]
 struct Visit {
-    /// None until a selection was seen.
+    /// `None` until the audit sees a selection.
     floor: Option<Floor>,
     exercise: bool,
-    /// Its manifest was weighed under a selective policy, and no selection has followed.
+    /// The manifest was profiled under a selective policy, and no selection has followed.
     unselected: bool,
-    /// A scan has opened it, and no document has been adopted as its announcement.
+    /// A scan opened the inspection, and no document has been adopted as its announcement.
     unannounced: bool,
-    /// That scan has put it before an officer, which takes the place of a draw and a conclusion.
+    /// A scan referred the unannounced container to an officer, so no draw or conclusion is required.
     stopped_by_scan: bool,
     passive: bool,
     review_due: bool,
@@ -135,7 +136,7 @@ impl Selections {
                     .entry(*inspection)
                     .and_modify(|visit| visit.examination_due = false);
             }
-            // It may leave, so the same controls must be complete as for a release.
+            // An observed container may leave, so it needs the same completed controls as a released one.
             Event::Observed {
                 inspection, equipment, ..
             } => {
@@ -165,7 +166,7 @@ impl Selections {
             } => {
                 let visit = self.visit(*inspection);
                 visit.seized = *ruling == Ruling::Seize;
-                // An officer's release is the document check.
+                // An officer's release counts as the document check.
                 visit.review_due &= *ruling != Ruling::Release;
                 released = (*ruling == Ruling::Release).then_some((inspection, equipment));
             }
@@ -202,7 +203,7 @@ impl Selections {
                 released: true,
                 ..
             } => released = Some((inspection, equipment)),
-            // Two officers have settled its exit in a recovery, so the next visit inherits nothing.
+            // Two officers confirmed the exit during recovery, so the next visit inherits nothing.
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,
@@ -221,7 +222,8 @@ impl Selections {
                 ..
             } => {
                 let visit = self.visits.remove(inspection).filter(|visit| !visit.exercise);
-                // An inspection from before the audit began may have been an exercise, which passes nothing on.
+                // Skip inspections that predate the audit: they may have been exercises, whose selections are not
+                // inherited.
                 if let Some(floor) = visit.and_then(|visit| visit.floor).filter(|_| seen.all_of(*inspection)) {
                     self.withdrawn.insert(equipment.clone(), (floor, leaf.at));
                     if self.withdrawn.len().is_multiple_of(1024) {
@@ -288,7 +290,7 @@ impl Selections {
                 "{equipment} ({inspection}) loses its {control} without a waiver"
             ));
         }
-        // Of controls from before the audit began, nobody knows whether they were carried out.
+        // Controls that predate the audit may already have been carried out, so they are not marked as due.
         let before = match &own {
             Some(own) => own.controls.clone(),
             None if first => Controls::default(),
@@ -314,7 +316,7 @@ impl Selections {
                 let visit = self.visit(*inspection);
                 (visit.review_due, visit.examination_due) = (false, false);
                 if let Some(floor) = &mut visit.floor {
-                    // Without a draw, the scan is the policy's, which nobody can waive.
+                    // Without a draw, the policy itself requires the scan, which cannot be waived.
                     floor.controls = Controls {
                         scan: floor.draw.is_none(),
                         ..Controls::default()
@@ -329,7 +331,8 @@ impl Selections {
         }
     }
 
-    /// A seized container leaves with customs, and that ends its hold. An exercise ends whatever is outstanding.
+    /// A seized container leaves in customs custody, which ends its hold. An exercise may end with controls
+    /// outstanding.
     fn depart(&mut self, no: InspectionNo, equipment: &EquipmentId, seen: Coverage, found: &mut impl FnMut(String)) {
         let outstanding = self.outstanding(no, equipment);
         let visit = self.visits.remove(&no).unwrap_or_default();
@@ -342,7 +345,7 @@ impl Selections {
         }
     }
 
-    /// What keeps a container in the port.
+    /// Describes the first hold or outstanding control that blocks the container's release.
     fn outstanding(&self, no: InspectionNo, equipment: &EquipmentId) -> Option<&'static str> {
         if self.holds.contains(equipment) {
             return Some("while it is on hold");
@@ -359,7 +362,7 @@ impl Selections {
     }
 }
 
-/// A control that was there before and is gone.
+/// Returns the name of a control that is in `before` but not in `after`.
 fn dropped(before: &Controls, now: &Controls) -> Option<&'static str> {
     let controls = [
         (before.examine && !now.examine, "examination"),

@@ -1,4 +1,4 @@
-//! Who somebody is, and what they may do: names that were proved, and the roles that are granted to them.
+//! Authenticated identities and the roles granted to them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,26 +7,26 @@ use crate::base::codec::canonical;
 use crate::base::id::{InvalidId, LABEL_MAX, NodeId, Principal, TerminalId};
 use crate::base::version::Version;
 
-/// What somebody is.
+/// The kind of an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NameKind {
-    /// A node of the cluster, by its number.
+    /// A cluster node, identified by its number.
     Node,
-    /// A device of a lane, by its id.
+    /// A lane device, identified by its id.
     Device,
-    /// Another system: a terminal's, customs'.
+    /// An external system, such as a terminal or customs system.
     System,
-    /// A human being.
+    /// A human user.
     Person,
 }
 
 canonical!(enum NameKind { 1 => Node, 2 => Device, 3 => System, 4 => Person });
 
 impl NameKind {
-    /// Each.
+    /// All kinds.
     pub const ALL: [Self; 4] = [Self::Node, Self::Device, Self::System, Self::Person];
 
-    /// The word before the slash.
+    /// Returns the prefix used in names, such as `node` in `node/3`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Node => "node",
@@ -37,22 +37,23 @@ impl NameKind {
     }
 }
 
-/// Who somebody is, as was proved: `node/3`, `device/l3-radiation`, `system/tos-1`, `person/ana`.
+/// An authenticated identity, such as `node/3`, `device/l3-radiation`, `system/tos-1` or `person/ana`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Name {
-    /// What they are.
+    /// The kind of identity.
     pub kind: NameKind,
-    /// Which one.
+    /// The identifier within that kind.
     pub id: Principal,
 }
 
 canonical!(struct Name { kind, id });
 
 impl Name {
-    /// A name of at most 64 characters, kind included.
+    /// Creates a name of at most 64 characters, including the kind.
     ///
     /// # Errors
-    /// When the id is no label, or that of a node no number.
+    /// Fails if the name is too long, `id` is not a valid label or contains `/` or `*`, or a node's id is not a
+    /// positive number.
     pub fn new(kind: NameKind, id: &str) -> Result<Self, InvalidId> {
         let bad = |why: &str| InvalidId::new("name", id, why);
         if kind.as_str().len() + 1 + id.len() > LABEL_MAX || id.contains(['/', '*']) {
@@ -65,7 +66,7 @@ impl Name {
         Ok(Self { kind, id })
     }
 
-    /// The node that it is.
+    /// Returns the node id if this is a node's name.
     pub fn node(&self) -> Option<NodeId> {
         let number = self.id.as_str().parse().ok()?;
         (self.kind == NameKind::Node).then_some(NodeId(number))
@@ -94,7 +95,7 @@ impl FromStr for Name {
 
 macro_rules! roles {
     ($($byte:literal $name:ident $word:literal $doc:literal),* $(,)?) => {
-        /// What somebody does in the port, and so may do in the cluster.
+        /// A job function in the port, which determines the holder's permissions.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Role {
             $(#[doc = $doc] $name,)*
@@ -103,15 +104,15 @@ macro_rules! roles {
         canonical!(enum Role { $($byte => $name),* });
 
         impl Role {
-            /// Each.
+            /// All roles.
             pub const ALL: &'static [Self] = &[$(Self::$name),*];
 
-            /// The word in API and command line.
+            /// Returns the role's name in the API and the CLI.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$name => $word,)* }
             }
 
-            /// What it is for, in a sentence.
+            /// Returns a short description of the role.
             pub fn meaning(self) -> &'static str {
                 match self { $(Self::$name => $doc,)* }
             }
@@ -121,14 +122,14 @@ macro_rules! roles {
 
 roles! {
     1 Viewer "viewer" "Reads containers, lanes, alarms, policies and the whole decision log, and changes nothing.",
-    2 Officer "officer" "Judges containers.",
-    3 SeniorOfficer "senior-officer" "Judges containers, and says how long their readings are kept.",
-    4 Operator "operator" "Runs lanes and nodes, and answers alarms.",
+    2 Officer "officer" "Decides cases.",
+    3 SeniorOfficer "senior-officer" "Decides cases, and sets how long their readings are retained.",
+    4 Operator "operator" "Runs lanes and nodes, and handles alarms.",
     5 System "system" "Announces containers and reports gate moves.",
-    6 Device "device" "Speaks for any device of a lane: a lane controller that several hang on.",
+    6 Device "device" "Acts for any device of a lane, as a lane controller with several attached devices does.",
     7 Auditor "auditor" "Reads the decision log and everything in it.",
-    8 Analyst "analyst" "Makes policies and models, and watches drift.",
-    9 Administrator "administrator" "Grants and revokes roles, and founds, upgrades and changes the cluster.",
+    8 Analyst "analyst" "Develops policies and models, and monitors drift.",
+    9 Administrator "administrator" "Grants and revokes roles, and bootstraps, upgrades and changes the cluster.",
     10 Monitor "monitor" "Reads metrics and the status of the cluster, and nothing about containers or people.",
     11 Observer "observer" "Reads containers, lanes, alarms and policies, but not the decision log.",
     12 PrivacyOfficer "privacy-officer" "Exports and erases personal data, and sets retention periods and legal holds.",
@@ -140,7 +141,7 @@ roles! {
 }
 
 impl Role {
-    /// The cluster version from which it can be granted.
+    /// Returns the first cluster version in which the role can be granted.
     pub fn since(self) -> Version {
         match self {
             Self::Worker => Version::V6,
@@ -171,26 +172,27 @@ impl FromStr for Role {
     }
 }
 
-/// A role that somebody has.
+/// The assignment of a role to an identity.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Grant {
-    /// Who.
+    /// The grantee.
     pub name: Name,
-    /// Which.
+    /// The granted role.
     pub role: Role,
-    /// At which terminal; none for all, and for everything that belongs to no terminal.
+    /// The terminal that the grant is limited to. `None` covers all terminals, and resources that belong to no
+    /// terminal.
     pub terminal: Option<TerminalId>,
 }
 
 canonical!(struct Grant { name, role, terminal });
 
 impl Grant {
-    /// Whether it lets somebody grant roles everywhere.
+    /// Returns whether this is a cluster-wide administrator grant.
     pub fn administers(&self) -> bool {
         self.role == Role::Administrator && self.terminal.is_none()
     }
 
-    /// Whether another grant goes with this one: the same role of the same name, here or everywhere.
+    /// Returns whether this grant includes `other`: same name and role, and either the same terminal or all terminals.
     pub fn covers(&self, other: &Self) -> bool {
         let here = self.terminal.is_none() || self.terminal == other.terminal;
         (&self.name, self.role) == (&other.name, other.role) && here

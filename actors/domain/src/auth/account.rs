@@ -1,10 +1,10 @@
-//! Accounts at an identity provider. Only issuer and subject identify one (OpenID Connect Core 5.7): a user name can be chosen,
-//! changed and given to somebody else.
+//! Accounts at an identity provider. An account is identified only by issuer and subject (OpenID Connect Core 5.7),
+//! because user names can be chosen, changed and reassigned.
 
 use crate::base::codec::to_bytes;
 use crate::base::id::Digest;
 
-/// The id under which the cluster knows an account.
+/// Derives the cluster's id for an account.
 pub fn account_id(issuer: &str, subject: &str) -> Digest {
     Digest::of(&to_bytes(&(issuer.to_owned(), subject.to_owned())))
 }

@@ -6,26 +6,26 @@ use crate::base::codec::canonical;
 use crate::base::id::{Epoch, Principal, RequestId, SourceId};
 use crate::cluster::placement::ActorKey;
 
-/// Who did it.
+/// The originator of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Actor {
-    /// Somebody outside, through a source's request.
+    /// An external caller.
     External {
-        /// The system that sent it.
+        /// The system that sent the request.
         source: SourceId,
-        /// Its request.
+        /// The request id.
         request: RequestId,
-        /// Who acts.
+        /// The person or system on whose behalf the request was sent.
         principal: Principal,
     },
-    /// An actor of the cluster.
+    /// An actor running on a cluster node.
     Placed {
-        /// Which.
+        /// The actor's key.
         key: ActorKey,
-        /// Under which placement.
+        /// The epoch of the actor's placement.
         epoch: Epoch,
     },
-    /// The cluster about itself.
+    /// The cluster itself.
     Cluster,
 }
 
@@ -44,7 +44,7 @@ impl fmt::Display for Actor {
 }
 
 impl Actor {
-    /// The source of an inspection that it opens; none if it cannot open one.
+    /// Returns the source to record for inspections that this actor opens, or `None` if it cannot open any.
     pub(crate) fn into_announcer(self) -> Option<SourceId> {
         match self {
             Self::External { source, .. } => Some(source),

@@ -1,4 +1,4 @@
-//! People who are logged in. A session belongs to whoever knows its secret, and only the digest of that is ever kept.
+//! Login sessions and one-time login links. A session's secret is a bearer token, and only its digest is stored.
 
 use imbl::OrdMap;
 
@@ -7,65 +7,65 @@ use crate::auth::actor::Actor;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, Timestamp};
 
-/// One person has at most so many; of more the one goes that was used least recently.
+/// The session limit per person. Beyond it, the least recently used session is evicted.
 pub const EACH_MAX: usize = 32;
 
-/// What somebody logs in with.
+/// The credential used to log in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Login {
-    /// A link that was made for them, by the digest of its secret.
+    /// A login link, identified by the digest of its secret.
     Link(Digest),
-    /// The user name that the identity provider gave. Up to cluster version 2.
+    /// The user name reported by the identity provider. Used up to cluster version 2.
     Provider(Name),
-    /// An account at the identity provider, by its [id](crate::account::account_id).
+    /// An account at the identity provider, identified by its [id](crate::account::account_id).
     Account(Digest),
 }
 
 canonical!(enum Login { 1 => Link(link), 2 => Provider(name), 3 => Account(account) });
 
-/// Lets somebody log in once.
+/// A one-time login link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginLink {
-    /// Whom.
+    /// The person who may log in.
     pub name: Name,
-    /// Until when.
+    /// The expiry time.
     pub ends: Timestamp,
 }
 
 canonical!(struct LoginLink { name, ends });
 
-/// Somebody is logged in.
+/// A login session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Session {
-    /// Who.
+    /// The logged-in person.
     pub name: Name,
-    /// Since when.
+    /// The login time.
     pub began: Timestamp,
-    /// How it began: who made the link, or the node that asked the identity provider.
+    /// The session's origin: the creator of the login link, or the node that contacted the identity provider.
     pub by: Actor,
-    /// When it ends in any case.
+    /// The absolute expiry time.
     pub ends: Timestamp,
-    /// It ends earlier if it is not used for so long, milliseconds.
+    /// The idle timeout, in milliseconds.
     pub idle_ms: u64,
-    /// When it was used, as far as that is on record.
+    /// The time of the last recorded use.
     pub used: Timestamp,
 }
 
 canonical!(struct Session { name, began, by, ends, idle_ms, used });
 
 impl Session {
-    /// Whether it still counts.
+    /// Returns whether the session has reached neither its expiry time nor its idle timeout.
     pub fn holds(&self, now: Timestamp) -> bool {
         now < self.ends && now.millis_since(self.used) < self.idle_ms
     }
 
-    /// Whether it is time to put on record that it is used: early enough that nobody is logged out at work.
+    /// Returns whether a use should be recorded now, early enough that an active user never reaches the idle timeout.
     pub fn wants_record(&self, now: Timestamp) -> bool {
         now.millis_since(self.used) >= self.idle_ms / 3
     }
 }
 
-/// All sessions, and links for more. Cloning is O(1).
+/// All sessions and unused login links. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Sessions {
     links: OrdMap<Digest, LoginLink>,
@@ -75,32 +75,32 @@ pub struct Sessions {
 canonical!(struct Sessions { links, open });
 
 impl Sessions {
-    /// The session with this digest.
+    /// Looks up a session by the digest of its secret.
     pub fn get(&self, session: &Digest) -> Option<&Session> {
         self.open.get(session)
     }
 
-    /// All that have not been ended. Some may be over.
+    /// Iterates over the stored sessions, some of which may have expired.
     pub fn iter(&self) -> impl Iterator<Item = (&Digest, &Session)> {
         self.open.iter()
     }
 
-    /// The link with this digest.
+    /// Looks up a login link by the digest of its secret.
     pub fn link(&self, link: &Digest) -> Option<&LoginLink> {
         self.links.get(link)
     }
 
-    /// Whether somebody has a session, or a link for one.
+    /// Returns whether `name` has a session or a login link.
     pub fn has_any(&self, name: &Name) -> bool {
         self.open.values().any(|session| session.name == *name) || self.links.values().any(|link| link.name == *name)
     }
 
-    /// How many sessions and links there are.
+    /// Returns the total number of sessions and links.
     pub fn len(&self) -> usize {
         self.open.len() + self.links.len()
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no sessions or links.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -129,7 +129,7 @@ impl Sessions {
         }
     }
 
-    /// Ends one session of somebody, or all of them; then links do not count any more either.
+    /// Ends the given session or, if `session` is `None`, all sessions and login links of `name`.
     pub(crate) fn end(&mut self, name: &Name, session: Option<Digest>) {
         match session {
             Some(session) => {

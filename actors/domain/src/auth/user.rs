@@ -6,22 +6,24 @@ use crate::base::id::{Digest, Timestamp};
 /// The number of recovery codes in a credential record.
 pub const RECOVERY_CODES: usize = 10;
 
-/// The state of an account. It outlives a removal, so that the account's pending requests keep their origins.
+/// The state of an account. It is retained after the account is removed, so that the origins of its pending requests
+/// stay known.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct User {
     /// The digest of the unused invitation's secret, and its expiry time.
     pub invitation: Option<(Digest, Timestamp)>,
     /// None until the owner has enrolled.
     pub credential: Option<CredentialState>,
-    /// Everybody behind its invitations, resets, bindings and promotions since the last confirmation. Empty if it is confirmed.
+    /// Everyone responsible for an invitation, reset, binding or promotion of this account since its last confirmation.
+    /// Empty for a confirmed account.
     pub sponsors: Vec<String>,
-    /// The number of such changes.
+    /// Counts the invitations, resets, bindings and promotions.
     pub revision: u32,
 }
 
 canonical!(struct User { invitation, credential, sponsors, revision });
 
-/// The use of a credential record. A *step* is a TOTP time step: 30 seconds of real time, counted from 1970.
+/// Usage state of a credential record. A *step* is a TOTP time step: 30 seconds of wall-clock time, counted from 1970.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CredentialState {
     /// The commitment to the record.
@@ -57,9 +59,9 @@ pub enum UserChange {
     Invited {
         /// The digest of the invitation's secret.
         invitation: Digest,
-        /// Its lifetime in milliseconds.
+        /// The invitation's lifetime, in milliseconds.
         lasts_ms: u64,
-        /// The account exists, and loses its credentials.
+        /// True if this resets an existing account and discards its credentials.
         reset: bool,
         /// The stated reason.
         reason: String,
@@ -73,14 +75,14 @@ pub enum UserChange {
         /// The step of the code that proved the TOTP key.
         step: u64,
     },
-    /// Somebody with one correct factor is about to have a TOTP code checked.
+    /// One factor was correct, and a TOTP code is about to be checked.
     CodeAttempted {
         /// The current step.
         step: u64,
     },
     /// A node has verified two factors.
     Authenticated {
-        /// The credential record that they matched.
+        /// The credential record that the factors matched.
         record: Digest,
         /// The step of the TOTP code, if one was used.
         step: Option<u64>,
@@ -89,7 +91,7 @@ pub enum UserChange {
         /// A new record and, if it has a new TOTP key, the step of the code that proved it.
         replacement: Option<(Digest, Option<u64>)>,
     },
-    /// The account is confirmed to be in its owner's hands.
+    /// The account is confirmed to be controlled by its owner.
     Confirmed {
         /// The revision that the confirmer checked; 0 for the current one.
         revision: u32,
@@ -112,7 +114,7 @@ canonical!(enum UserChange {
 });
 
 impl UserChange {
-    /// The credential record that it puts in force.
+    /// Returns the credential record that this change activates, if any.
     pub fn new_record(&self) -> Option<Digest> {
         match self {
             Self::Enrolled { record, .. }
@@ -124,7 +126,7 @@ impl UserChange {
         }
     }
 
-    /// Whether it is part of an ordinary login.
+    /// Returns whether this change is part of an ordinary login.
     pub fn is_login(&self) -> bool {
         matches!(
             self,

@@ -6,39 +6,39 @@ use crate::auth::access::Name;
 use crate::base::codec::canonical;
 use crate::base::id::{ClusterId, Digest, EntryNo, Timestamp, WebhookName};
 
-/// The most webhooks of a cluster. Each one reads the log by itself.
+/// Maximum number of webhooks per cluster. Each webhook reads the log independently.
 pub const WEBHOOKS_MAX: usize = 32;
-/// The longest URL, bytes.
+/// Maximum URL length, in bytes.
 pub const URL_MAX: usize = 512;
-/// The longest time for which a replaced secret still signs, milliseconds.
+/// Maximum time that the old secret remains in use after a rotation, in milliseconds.
 pub const OVERLAP_MAX_MS: u64 = 30 * 24 * 3600 * 1000;
 
-/// Where a webhook delivers, and what.
+/// A webhook's destination and event filter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     /// The endpoint.
     pub url: String,
-    /// The name whose roles decide what is delivered; none only in a cluster without TLS.
+    /// The identity whose roles determine which events are delivered. May be `None` only in a cluster without TLS.
     pub subscriber: Option<Name>,
-    /// The kinds of events; empty for all.
+    /// The event kinds to deliver. Empty means all.
     pub kinds: Vec<String>,
 }
 
 canonical!(struct Target { url, subscriber, kinds });
 
-/// Why a webhook sends nothing until it is replayed.
+/// The reason that a webhook is suspended. Delivery resumes when the webhook is replayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Suspension {
-    /// The receiver has answered 410.
+    /// The receiver responded with 410 Gone.
     Gone,
-    /// The cluster was restored from a backup. It may be a copy for a test, next to the cluster that is in service.
+    /// The cluster was restored from a backup, and could be a test copy running alongside the production cluster.
     Restored,
 }
 
 canonical!(enum Suspension { 1 => Gone, 2 => Restored });
 
 impl Suspension {
-    /// What happened to a webhook, and what to do.
+    /// Describes the cause of the suspension and how to resolve it.
     pub fn explain(self, name: &WebhookName) -> String {
         let cause = match self {
             Self::Gone => "its receiver answered 410 Gone",
@@ -53,58 +53,59 @@ impl Suspension {
 /// One subscription.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Webhook {
-    /// Where it delivers, and what.
+    /// The destination and event filter.
     pub target: Target,
-    /// The commitment to the record that has its secret.
+    /// The commitment to the record that contains the signing secret.
     pub secret: Digest,
-    /// The same for the secret before the last rotation, and until when that one also signs.
+    /// The commitment to the previous secret, and the time until which deliveries are also signed with it.
     pub previous: Option<(Digest, Timestamp)>,
-    /// The entry that it began at.
+    /// The log entry at which the subscription started.
     pub first: EntryNo,
-    /// Every earlier entry is delivered or filtered out.
+    /// The next entry to process. All earlier entries were delivered or filtered out.
     pub cursor: EntryNo,
-    /// The entry that added or last replayed it. It fences the progress of earlier runs.
+    /// The entry that added or last replayed the webhook. Serves as a fencing token against progress reports from
+    /// earlier runs.
     pub run: EntryNo,
-    /// Set while it is suspended.
+    /// Set while the webhook is suspended.
     pub suspended: Option<Suspension>,
 }
 
 canonical!(struct Webhook { target, secret, previous, first, cursor, run, suspended });
 
 impl Webhook {
-    /// The previous secret and its expiry, while it still signs.
+    /// Returns the previous secret and its expiry time, unless it has expired.
     pub fn overlap(&self, now: Timestamp) -> Option<(Digest, Timestamp)> {
         self.previous.filter(|(_, until)| now < *until)
     }
 }
 
-/// What happened to a webhook.
+/// A change to a webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WebhookChange {
-    /// It was added.
+    /// The webhook was added.
     Added {
-        /// Where it delivers, and what.
+        /// The destination and event filter.
         target: Target,
-        /// The commitment to its secret.
+        /// The commitment to the signing secret.
         secret: Digest,
-        /// Its first entry; by default the one after this.
+        /// The first entry to deliver. Defaults to the entry after this change.
         from: Option<EntryNo>,
     },
-    /// It was removed.
+    /// The webhook was removed.
     Removed,
-    /// It was resumed, at its cursor or before.
+    /// Delivery was resumed at or before the cursor.
     Replayed {
         /// The new cursor.
         from: EntryNo,
     },
-    /// Its secret was replaced.
+    /// The signing secret was replaced.
     SecretRotated {
         /// The commitment to the new secret.
         secret: Digest,
-        /// Until when the replaced one also signs.
+        /// The time until which deliveries are also signed with the old secret.
         until: Timestamp,
     },
-    /// Its receiver has answered 410.
+    /// The receiver responded with 410 Gone.
     Suspended,
 }
 
@@ -114,7 +115,7 @@ canonical!(enum WebhookChange {
 });
 
 impl WebhookChange {
-    /// The commitment to the secret that it brings.
+    /// Returns the commitment to the secret that this change introduces, if any.
     pub fn secret(&self) -> Option<Digest> {
         match self {
             Self::Added { secret, .. } | Self::SecretRotated { secret, .. } => Some(*secret),
@@ -123,12 +124,12 @@ impl WebhookChange {
     }
 }
 
-/// How far the leader has come with a webhook.
+/// The leader's report of a webhook's delivery progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Progress {
     /// The webhook.
     pub name: WebhookName,
-    /// Its [`Webhook::run`].
+    /// The [`Webhook::run`] that this report belongs to.
     pub run: EntryNo,
     /// The new cursor.
     pub next: EntryNo,
@@ -147,12 +148,13 @@ pub(crate) struct Restore {
 
 canonical!(struct Restore { entry, at, former });
 
-/// Which cluster wrote an entry. After a restore, entry numbers beyond the backup are used a second time.
+/// Identifies the cluster that wrote an entry. Needed because a restored cluster reuses entry numbers beyond the
+/// backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Origin {
     /// The cluster.
     pub cluster: ClusterId,
-    /// When it was restored; zero for the first cluster.
+    /// The time at which the cluster was restored, or zero for the original cluster.
     pub since: Timestamp,
 }
 
@@ -167,23 +169,23 @@ pub struct Webhooks {
 canonical!(struct Webhooks { by_name, restores });
 
 impl Webhooks {
-    /// One of them.
+    /// Looks up a webhook by name.
     pub fn get(&self, name: &WebhookName) -> Option<&Webhook> {
         self.by_name.get(name)
     }
 
-    /// All of them, by name.
+    /// Iterates over all webhooks in name order.
     pub fn iter(&self) -> impl Iterator<Item = (&WebhookName, &Webhook)> {
         self.by_name.iter()
     }
 
-    /// The commitments to the secrets that must not be erased.
+    /// Returns the commitments to the secrets that must not be erased.
     pub fn secrets(&self) -> impl Iterator<Item = Digest> {
         let both = |one: &Webhook| std::iter::once(one.secret).chain(one.previous.map(|(secret, _)| secret));
         self.by_name.values().flat_map(both)
     }
 
-    /// The origin of an entry in the log of the cluster `current`. No later restore changes it.
+    /// Returns the origin of an entry in the log of cluster `current`. The result is stable across later restores.
     pub fn origin(&self, entry: EntryNo, current: ClusterId) -> Origin {
         let later = self.restores.iter().find(|restore| entry < restore.entry);
         let earlier = self.restores.iter().rfind(|restore| restore.entry <= entry);

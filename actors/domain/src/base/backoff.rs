@@ -12,7 +12,7 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// A backoff before its first failure.
+    /// Creates a backoff with no recorded failures.
     pub const fn new(initial: Duration, max: Duration) -> Self {
         Self {
             initial,
@@ -31,7 +31,7 @@ impl Backoff {
         self.max
     }
 
-    /// The delay after `attempts` earlier retries, for a caller that counts them itself.
+    /// Returns the delay after `attempts` earlier retries, for callers that track the count themselves.
     pub fn delay(&self, attempts: u32) -> Duration {
         self.initial
             .saturating_mul(2_u32.saturating_pow(attempts))
@@ -45,7 +45,7 @@ impl Backoff {
         delay
     }
 
-    /// Starts again at the first delay, after a success.
+    /// Resets to the initial delay. Call this after a success.
     pub fn reset(&mut self) {
         self.attempts = 0;
     }

@@ -1,14 +1,16 @@
 //! The canonical byte format: one encoding for decision-log leaves, Raft command records and ledger snapshots.
 //!
-//! Rules, so that the same value has the same bytes on every machine and in every later version:
-//! integers are big-endian and of fixed width, lengths are `u32`, options are one byte and the value, structs are their
-//! fields in order, enums are a tag byte and their fields. There are no maps, no floats and no padding. A reader refuses
-//! trailing bytes, unknown tags and lengths that exceed the input, so arbitrary bytes never panic and never allocate
-//! more than they bring. Tags and field orders are never reused or reordered; golden bytes in the tests pin them.
+//! A value has the same encoding on every machine and in every later version. Integers are big-endian and fixed-width,
+//! and lengths are `u32`. An option is a presence byte followed by the value, a struct is its fields in order, and an
+//! enum is a tag byte followed by its fields. Maps are sorted lists of pairs. There are no floats and no padding.
+//!
+//! Decoding rejects trailing bytes, unknown tags and lengths that exceed the input, so arbitrary input never causes a
+//! panic and allocation is bounded by the input size. Tags are never reused and fields are never reordered; golden
+//! tests enforce this.
 
 use thiserror::Error;
 
-/// Why bytes are not a value of the expected type.
+/// An error while decoding canonical bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CodecError {
     /// The input ended inside a value.
@@ -25,7 +27,7 @@ pub enum CodecError {
         /// The tag byte found.
         tag: u8,
     },
-    /// A value that its type forbids.
+    /// The decoded value is invalid for its type.
     #[error("invalid {what}: {why}")]
     Invalid {
         /// The type that was being read.
@@ -36,7 +38,7 @@ pub enum CodecError {
     /// Bytes were left over after the value.
     #[error("{count} trailing bytes after the value")]
     Trailing {
-        /// How many.
+        /// The number of trailing bytes.
         count: usize,
     },
 }
@@ -49,7 +51,7 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// A reader over all of `bytes`.
+    /// Creates a reader over `bytes`.
     pub fn new(bytes: &'a [u8]) -> Self {
         Self {
             rest: bytes,
@@ -74,7 +76,7 @@ impl<'a> Reader<'a> {
         Ok(out)
     }
 
-    /// Takes a text without copying it.
+    /// Reads a string without copying it.
     pub(crate) fn text(&mut self) -> Result<&'a str, CodecError> {
         let len = u32::take(self)? as usize;
         self.longest = self.longest.max(len);
@@ -84,35 +86,35 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// How many bytes are left.
+    /// Returns the number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.rest.len()
     }
 
-    /// All bytes that are left.
+    /// Returns the unread bytes.
     pub(crate) fn rest(&self) -> &'a [u8] {
         self.rest
     }
 
-    /// Length of the longest text that was taken or passed over, in bytes.
+    /// Returns the length of the longest string read or skipped so far, in bytes.
     pub(crate) fn longest_text(&self) -> usize {
         self.longest
     }
 }
 
-/// A type with canonical bytes.
+/// A type with a canonical encoding.
 pub trait Canonical: Sized {
-    /// Appends the bytes of `self`.
+    /// Appends the encoding of `self` to `out`.
     fn put(&self, out: &mut Vec<u8>);
-    /// Reads one value from the front.
+    /// Decodes the next value.
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError>;
-    /// Passes over one value: refuses what [`take`](Self::take) refuses, and makes nothing if it can do without.
+    /// Skips the next value, without constructing it where possible. Rejects the same inputs as [`take`](Self::take).
     fn skip(from: &mut Reader<'_>) -> Result<(), CodecError> {
         Self::take(from).map(drop)
     }
 }
 
-/// Passes over the list at the front and says how many elements it has.
+/// Skips a list and returns its number of elements.
 pub(crate) fn skip_list<T: Canonical>(from: &mut Reader<'_>) -> Result<usize, CodecError> {
     let len = u32::take(from)? as usize;
     if len > from.remaining() {
@@ -122,14 +124,14 @@ pub(crate) fn skip_list<T: Canonical>(from: &mut Reader<'_>) -> Result<usize, Co
     Ok(len)
 }
 
-/// Passes over the value that a struct has in the field named.
+/// Skips a struct field. The accessor is used only to infer the field's type.
 pub(crate) fn skip_field<S, T: Canonical>(from: &mut Reader<'_>, _: fn(&S) -> &T) -> Result<(), CodecError> {
     T::skip(from)
 }
 
-/// The canonical bytes of a value.
+/// Returns the canonical encoding of `value`.
 pub fn to_bytes<T: Canonical>(value: &T) -> Vec<u8> {
-    // What most leaves and commands need; growing step by step costs more than writing.
+    // Enough for most leaves and commands. Reallocating would cost more than the encoding itself.
     let mut out = Vec::with_capacity(512);
     value.put(&mut out);
     out
@@ -253,7 +255,7 @@ impl<T: Canonical> Canonical for Vec<T> {
     }
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let len = u32::take(from)? as usize;
-        // Every element has at least one byte, so a lying length cannot make us reserve more than the input holds.
+        // Every element takes at least one byte, so a larger length is corrupt. Reject it before allocating.
         if len > from.remaining() {
             return Err(CodecError::Truncated { what: "list" });
         }
@@ -300,7 +302,7 @@ impl Canonical for () {
     }
 }
 
-/// A map is the ordered list of its pairs; a reader refuses disorder, so each map has one encoding.
+/// Encoded as a list of pairs sorted by key. Decoding rejects unsorted keys, so each map has exactly one encoding.
 impl<K, V> Canonical for imbl::OrdMap<K, V>
 where
     K: Canonical + Ord + Clone,
@@ -333,7 +335,7 @@ where
     }
 }
 
-/// Like a list.
+/// Encoded in the same way as a `Vec`.
 impl<T: Canonical + Clone> Canonical for imbl::Vector<T> {
     fn put(&self, out: &mut Vec<u8>) {
         put_len(self.len(), out);
@@ -366,8 +368,8 @@ macro_rules! canonical {
             }
         }
     };
-    // What comes after `besides` is not in these bytes: it is at its default when they are read, and whoever keeps it does so
-    // elsewhere.
+    // Fields listed after `besides` are not encoded and decode to their defaults. They must be persisted separately if
+    // needed.
     (struct $name:ident { $($field:ident),* $(,)? } besides { $($elsewhere:ident),* $(,)? }) => {
         impl $crate::codec::Canonical for $name {
             fn put(&self, out: &mut Vec<u8>) {
@@ -416,7 +418,8 @@ macro_rules! canonical {
 }
 pub(crate) use canonical;
 
-/// Writes a field that a later version added, unless it has its default. The next field must never begin with `tag`.
+/// Writes a field added in a later version, omitting it if it has the default value. The next field must never begin
+/// with `tag`.
 pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T, out: &mut Vec<u8>) {
     if *value != T::default() {
         out.push(tag);
@@ -424,7 +427,7 @@ pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T,
     }
 }
 
-/// Reads what [`put_tagged`] wrote.
+/// Reads a field written by [`put_tagged`].
 pub(crate) fn take_tagged<T: Canonical + Default + PartialEq>(
     tag: u8,
     what: &'static str,

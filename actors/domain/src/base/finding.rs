@@ -1,4 +1,5 @@
-//! Findings: facts about quality that nobody may overlook, kept with what they are about.
+//! Findings: coded observations about a document, reading or container, stored with their subject so that they are not
+//! overlooked.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -6,10 +7,10 @@ use std::fmt;
 use crate::base::codec::canonical;
 use crate::base::version::Version;
 
-/// Declares the codes with their byte, their text and their meaning, in one table.
+/// Declares `FindingCode` from a table of tag bytes, variants, text forms and descriptions.
 macro_rules! finding_codes {
     ($($tag:literal $variant:ident $text:literal $doc:literal),* $(,)?) => {
-        /// What a finding is about. The text form is stable and UPPER_SNAKE.
+        /// The kind of a finding. Its UPPER_SNAKE text form is stable.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum FindingCode {
             $(#[doc = $doc] $variant,)*
@@ -18,15 +19,15 @@ macro_rules! finding_codes {
         canonical!(enum FindingCode { $($tag => $variant),* });
 
         impl FindingCode {
-            /// Every code, in order of its byte.
+            /// All codes, ordered by tag byte.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// The stable text.
+            /// Returns the stable text form.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $text,)* }
             }
 
-            /// What it means, one sentence.
+            /// Returns a one-sentence description.
             pub fn meaning(self) -> &'static str {
                 match self { $(Self::$variant => $doc,)* }
             }
@@ -210,7 +211,7 @@ finding_codes! {
 }
 
 impl FindingCode {
-    /// The version that a program has to know to read it.
+    /// Returns the cluster version that introduced this code.
     pub fn since(self) -> Version {
         match self {
             Self::ValueSpelling
@@ -254,7 +255,8 @@ impl FindingCode {
         }
     }
 
-    /// Whether it reports that all is well, for which programs of `version` have only codes that report a fault.
+    /// Returns whether to omit this finding at cluster version `version`. Applies to newer informational codes whose
+    /// only older substitutes would indicate a fault.
     pub fn is_left_out_of(self, version: Version) -> bool {
         version < self.since()
             && matches!(
@@ -263,8 +265,10 @@ impl FindingCode {
             )
     }
 
-    /// The code that says it to programs that know no more than `version`. What exactly was found stands in the detail. One that
-    /// changes what follows has no other words: a command with it has to wait.
+    /// Returns the closest code that `version` supports. The finding's detail still gives the specifics.
+    ///
+    /// Codes that affect how a case is processed have no substitute and are returned unchanged, so a command that
+    /// contains one must wait for the upgrade.
     pub fn in_words_of(self, version: Version) -> Self {
         match self {
             known if known.since() <= version => known,
@@ -290,7 +294,8 @@ impl FindingCode {
         }
     }
 
-    /// Whether it is about the container, its goods or its truck; the others are about data, devices and documents.
+    /// Returns whether the code concerns the container, its goods or its truck, as opposed to data, devices or
+    /// documents.
     pub fn is_about_the_container(self) -> bool {
         matches!(
             self,
@@ -353,24 +358,24 @@ impl std::str::FromStr for FindingCode {
     }
 }
 
-/// The longest detail, in bytes. Longer ones are cut: a finding is a note, not a document.
+/// Maximum length of a finding's detail, in bytes. Findings are short notes, so longer text is truncated.
 pub const DETAIL_MAX: usize = 256;
 
-/// One fact about quality.
+/// An automatic observation about a document, reading or container.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Finding {
-    /// What it is about.
+    /// The kind of finding.
     pub code: FindingCode,
     /// The element or field concerned.
     pub field: String,
-    /// What was found, for a person.
+    /// A human-readable description.
     pub detail: String,
 }
 
 canonical!(struct Finding { code, field, detail });
 
 impl Finding {
-    /// A finding; over-long texts are cut at a character boundary.
+    /// Creates a finding, truncating overlong text at a character boundary.
     pub fn new(code: FindingCode, field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self {
             code,
@@ -379,25 +384,25 @@ impl Finding {
         }
     }
 
-    /// What marks an announcement as an exercise.
+    /// Returns the finding that marks an announcement as an exercise.
     pub fn exercise() -> Self {
         Self::new(FindingCode::Simulated, "simulated", "it was announced as an exercise")
     }
 }
 
-/// Whether the findings of an announcement or inspection say that it is an exercise.
+/// Returns whether the findings mark their announcement or inspection as an exercise.
 pub fn is_exercise(findings: &[Finding]) -> bool {
     findings.iter().any(|finding| finding.code == FindingCode::Simulated)
 }
 
-/// What an exercise is, as far as whoever announced it has said.
+/// The details of an exercise, as given in its announcement.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Exercise {
-    /// It looks like any other case until officers have decided.
+    /// The exercise is indistinguishable from a real case until officers have decided it.
     pub unmarked: bool,
-    /// Something is hidden that an officer should find; none if nobody said.
+    /// Whether the container hides a threat for officers to find, or `None` if unspecified.
     pub threat: Option<bool>,
-    /// What is really in it, for people.
+    /// A human-readable description of the true contents.
     pub truth: String,
 }
 
@@ -405,7 +410,8 @@ const UNMARKED: &str = "unmarked";
 const THREAT: &str = "threat";
 
 impl Exercise {
-    /// What the findings of an announcement or inspection say about it; none if it is no exercise.
+    /// Extracts the details from the findings of an announcement or inspection. Returns `None` if it is not an
+    /// exercise.
     pub fn of(findings: &[Finding]) -> Option<Self> {
         let said = |code| findings.iter().find(|finding| finding.code == code);
         let truth = said(FindingCode::HiddenInExercise);
@@ -416,7 +422,7 @@ impl Exercise {
         })
     }
 
-    /// The same as findings.
+    /// Encodes the exercise as findings.
     pub fn findings(&self) -> Vec<Finding> {
         let mut mark = Finding::exercise();
         if self.unmarked {
@@ -430,12 +436,12 @@ impl Exercise {
     }
 }
 
-/// Findings as programs of the first version say them.
-#[expect(clippy::owned_cow, reason = "its bytes are those of a list")]
+/// Downgrades findings to the codes of cluster version 1.
+#[expect(clippy::owned_cow, reason = "`Canonical` is implemented for `Vec`, not for slices")]
 pub(crate) fn in_first_words(findings: &Vec<Finding>) -> Cow<'_, Vec<Finding>> {
     let mut findings = Cow::Borrowed(findings);
     if findings.iter().any(|finding| finding.code.since() > Version::V1) {
-        // The node adds this one, by its own list and only from cluster version 4 on.
+        // The node adds `GoodsVague` from its own word list, and only since cluster version 4.
         findings
             .to_mut()
             .retain(|finding| finding.code != FindingCode::GoodsVague);
@@ -506,14 +512,14 @@ mod tests {
             F::NumberMentioned,
             F::ScanUnassigned,
             F::ScanUploaded,
-            // Only the ledger of version 5 finds these.
+            // Only the ledger produces these, since version 5.
             F::SealChanged,
             F::MassChanged,
             F::GoodsCorrected,
             F::RouteChanged,
             F::DocumentRefused,
             F::SameLoad,
-            // Only the ledger of version 6 finds this.
+            // Only the ledger produces this, since version 6.
             F::AlarmNearby,
         ];
         for version in Version::ALL {

@@ -1,7 +1,7 @@
-//! Many SHA-256 values at once.
+//! Batched SHA-256 hashing.
 //!
-//! A processor without instructions for SHA-256 spends more on hashes, one after the other, than on all else that a command
-//! needs. Side by side in its vector registers they take a fifth of the time.
+//! On CPUs without SHA-256 instructions, sequential hashing costs more than all other work for a command. Hashing
+//! several messages in parallel with SIMD takes a fifth of the time.
 
 mod lanes;
 
@@ -11,10 +11,10 @@ use sha2::{Digest as _, Sha256};
 
 use crate::base::id::Digest;
 
-/// Fewer are as fast one after the other.
+/// Smaller batches are hashed just as fast sequentially.
 const FEW: usize = 4;
 
-/// SHA-256 of each message with the prefix before it, in order.
+/// Returns the SHA-256 digest of `prefix || message` for each message, in order.
 pub(crate) fn each(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
     if messages.len() < FEW || !*WIDE {
         return one_by_one(prefix, messages);
@@ -35,14 +35,15 @@ fn one_by_one(prefix: &[u8], messages: &[&[u8]]) -> Vec<Digest> {
     messages.iter().map(hash).collect()
 }
 
-/// Is side by side faster here, and does it give the same as one after the other? The compiler makes other code for each kind of
-/// processor, and a replica that hashes otherwise than the rest would have to stop. Asked once in a process.
+/// True if the SIMD implementation is faster on this CPU and passes a self-test. The test is needed because the
+/// generated code differs by CPU, and a replica that computed different hashes would have to stop.
 static WIDE: LazyLock<bool> = LazyLock::new(|| {
-    // A development build makes no vector instructions of it.
+    // Debug builds do not vectorise the code.
     !cfg!(debug_assertions) && wide() && sound()
 });
 
-/// Compares both ways for each length around the borders of a block, with enough messages for every lane.
+/// Compares SIMD and sequential hashing for all lengths around block boundaries, with enough messages to fill every
+/// SIMD lane.
 fn sound() -> bool {
     let bytes: Vec<u8> = (0..=u8::MAX).cycle().take(700).collect();
     let messages: Vec<&[u8]> = (0..200).chain([440, 511, 512, 700]).map(|len| &bytes[..len]).collect();
@@ -59,9 +60,9 @@ fn wide() -> bool {
     std::arch::is_x86_feature_detected!("avx2") && !std::arch::is_x86_feature_detected!("sha")
 }
 
-/// Servers with other processors have instructions for SHA-256.
+/// Server CPUs of other architectures have SHA-256 instructions.
 #[cfg(not(target_arch = "x86_64"))]
-fn wide() -> bool {
+fn simd_is_faster() -> bool {
     false
 }
 

@@ -1,4 +1,4 @@
-//! The identifiers of the port and of the cluster, one newtype each.
+//! Newtypes for port and cluster identifiers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,15 +8,15 @@ use thiserror::Error;
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_text};
 use crate::base::text::Text;
 
-/// Why a text is not an identifier.
+/// An error while parsing an identifier.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{value:?} is not a valid {what}: {why}")]
 pub struct InvalidId {
     /// The kind of identifier that was expected.
     pub what: &'static str,
-    /// The text, shortened.
+    /// The rejected input, truncated.
     pub value: String,
-    /// What is wrong with it.
+    /// The reason that the input is invalid.
     pub why: String,
 }
 
@@ -63,7 +63,7 @@ number_id! {
     NodeId(u64), "node-"
 }
 number_id! {
-    /// One start of a node's process, random. An old boot id never comes back.
+    /// A random id for one start of a node's process. Never reused.
     BootId(u64), "boot-"
 }
 number_id! {
@@ -75,7 +75,7 @@ number_id! {
     InspectionNo(u64), "insp-"
 }
 number_id! {
-    /// The ledger's own number of an applied command. Starts at 1, never goes back.
+    /// The ledger's sequence number for an applied command. Increases monotonically from 1.
     CommandNo(u64), "c"
 }
 number_id! {
@@ -91,11 +91,11 @@ number_id! {
     Sequence(u64), ""
 }
 number_id! {
-    /// Which sample of a pass, from 1; 0 stands for knowledge that was there before the pass.
+    /// A sample's number within a pass, from 1. Sample 0 represents information available before the pass.
     SampleNo(u32), ""
 }
 number_id! {
-    /// Which try at scanning an inspection, from 1; 0 stands for "before any pass".
+    /// A scan attempt's number within an inspection, from 1. Pass 0 means "before any pass".
     PassNo(u32), ""
 }
 
@@ -105,12 +105,12 @@ number_id! {
 }
 
 impl NodeId {
-    /// No node: the first node has number 1.
+    /// A sentinel for "no node". Node ids start at 1.
     pub const NONE: Self = Self(0);
 }
 
 impl Default for CommandNo {
-    /// Before the first command.
+    /// Zero, meaning that no command has been applied.
     fn default() -> Self {
         Self(0)
     }
@@ -128,40 +128,40 @@ pub struct Timestamp(pub u64);
 canonical!(newtype Timestamp);
 
 impl Timestamp {
-    /// The start of time.
+    /// The Unix epoch.
     pub const ZERO: Self = Self(0);
 
-    /// Milliseconds since `earlier`, 0 if it lies in the future.
+    /// Returns the milliseconds elapsed since `earlier`, saturating at 0.
     pub fn millis_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// This time plus `millis`.
+    /// Adds `millis`, saturating on overflow.
     pub fn plus_millis(self, millis: u64) -> Self {
         Self(self.0.saturating_add(millis))
     }
 }
 
-/// A cluster, random when it is founded. Checked wherever nodes or files meet.
+/// A cluster's id, generated randomly at bootstrap. Used to reject peers and files from other clusters.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterId(pub [u8; 16]);
 
 canonical!(newtype ClusterId);
 
-/// One life of a node's data folder, random when the folder is made. A node id belongs to one incarnation for good.
+/// A random id generated when a node's data directory is created. A node id is permanently bound to one incarnation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Incarnation(pub [u8; 16]);
 
 canonical!(newtype Incarnation);
 
-/// A SHA-256 value.
+/// A SHA-256 digest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub [u8; 32]);
 
 canonical!(newtype Digest);
 
 impl Digest {
-    /// SHA-256 of `bytes`.
+    /// Computes the SHA-256 digest of `bytes`.
     pub fn of(bytes: &[u8]) -> Self {
         use sha2::Digest as _;
         Self(sha2::Sha256::digest(bytes).into())
@@ -210,7 +210,7 @@ hex_id!(ClusterId, 16);
 hex_id!(Incarnation, 16);
 hex_id!(Digest, 32);
 
-/// The longest label, in characters.
+/// Maximum label length, in characters.
 pub const LABEL_MAX: usize = 64;
 
 macro_rules! label_id {
@@ -220,14 +220,14 @@ macro_rules! label_id {
         pub struct $name(Text);
 
         impl $name {
-            /// Checks and takes a label: 1 to 64 visible ASCII characters without spaces.
+            /// Validates and wraps a label of 1 to 64 visible ASCII characters, without spaces.
             pub fn new(text: impl Into<Text>) -> Result<Self, InvalidId> {
                 let text = text.into();
                 check_label(stringify!($name), &text)?;
                 Ok(Self(text))
             }
 
-            /// The text.
+            /// Returns the label as a string.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -289,15 +289,15 @@ fn check_label(what: &'static str, text: &str) -> Result<(), InvalidId> {
 }
 
 label_id! {
-    /// Who sends external commands: a terminal system, a customs system, an operator's tool.
+    /// The sender of external commands, such as a terminal system, a customs system or an operator's tool.
     SourceId
 }
 label_id! {
-    /// What makes a source's request unique, chosen by the source.
+    /// An idempotency key, chosen by the source and unique among its requests.
     RequestId
 }
 label_id! {
-    /// Who acts: an officer, an operator, a system.
+    /// The officer, operator or system that performs an action.
     Principal
 }
 label_id! {
@@ -317,7 +317,7 @@ label_id! {
     WebhookName
 }
 label_id! {
-    /// An outside witness of the log: the name of its key.
+    /// The key name of an external log witness.
     WitnessName
 }
 label_id! {

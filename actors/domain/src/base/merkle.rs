@@ -6,17 +6,17 @@ use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::hashing;
 use crate::base::id::Digest;
 
-/// Hash of a leaf's bytes.
+/// Hashes a leaf's bytes.
 pub fn leaf_hash(leaf: &[u8]) -> Digest {
     Digest(Sha256::new().chain_update([0]).chain_update(leaf).finalize().into())
 }
 
-/// The [`leaf_hash`] of each of many leaves, in order, in a fraction of the time.
+/// Returns the [`leaf_hash`] of each leaf, in order. Can be several times faster than hashing them individually.
 pub fn leaf_hashes(leaves: &[&[u8]]) -> Vec<Digest> {
     hashing::each(&[0], leaves)
 }
 
-/// Hash of an inner node.
+/// Hashes an inner node.
 pub fn node_hash(left: &Digest, right: &Digest) -> Digest {
     Digest(
         Sha256::new()
@@ -28,8 +28,8 @@ pub fn node_hash(left: &Digest, right: &Digest) -> Digest {
     )
 }
 
-/// Where the way up from a leaf ends: at the root of the log, if the leaf is in it. Each step is what the leaf's side is hashed with, and
-/// whether that stands to the left.
+/// Computes the root implied by an inclusion proof, which equals the log's root if the leaf is in the log. Each step of
+/// `path` is a flag that is true if the sibling is on the left, and the sibling's hash.
 pub fn follow(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
     path.iter()
         .fold(leaf_hash(leaf), |hash, (is_left, beside)| match is_left {
@@ -38,8 +38,8 @@ pub fn follow(leaf: &[u8], path: &[(bool, Digest)]) -> Digest {
         })
 }
 
-/// The right edge of a growing tree: the roots of its perfect subtrees, largest first. Enough to append and to know the
-/// root, in space of the logarithm of its size.
+/// The right edge of an append-only tree: the roots of its perfect subtrees, largest first. Supports appending and
+/// computing the root in O(log n) space.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Frontier {
     size: u64,
@@ -47,15 +47,15 @@ pub struct Frontier {
 }
 
 impl Frontier {
-    /// How many leaves.
+    /// Returns the number of leaves.
     pub fn size(&self) -> u64 {
         self.size
     }
 
-    /// Appends a leaf by its hash.
+    /// Appends a leaf hash.
     pub fn append(&mut self, leaf: Digest) {
         let mut node = leaf;
-        // Each trailing one-bit of the size is a perfect subtree that the new leaf completes a larger one with.
+        // Each trailing one-bit of the size corresponds to a perfect subtree that now merges with the new node.
         for _ in 0..self.size.trailing_ones() {
             let left = self
                 .peaks
@@ -67,9 +67,9 @@ impl Frontier {
         self.size += 1;
     }
 
-    /// Appends leaves by their hashes, in a fraction of the time that one after the other takes.
+    /// Appends leaf hashes as a batch, which can be several times faster than appending them individually.
     pub fn extend(&mut self, leaves: impl IntoIterator<Item = Digest>) {
-        // All new nodes of one height, and how many there were before.
+        // Process one tree level at a time: `row` holds its new nodes, and `existing` counts its earlier nodes.
         let mut row: Vec<[u8; 32]> = leaves.into_iter().map(|Digest(hash)| hash).collect();
         let mut before = self.size;
         self.size += row.len() as u64;
@@ -93,7 +93,7 @@ impl Frontier {
         self.peaks.extend(alone.into_iter().rev().map(Digest));
     }
 
-    /// The root; of an empty tree the hash of nothing.
+    /// Returns the root hash. The root of an empty tree is the hash of the empty string.
     pub fn root(&self) -> Digest {
         let mut peaks = self.peaks.iter().rev();
         match peaks.next() {
@@ -122,7 +122,7 @@ impl Canonical for Frontier {
     }
 }
 
-/// Root of a list of leaf hashes.
+/// Computes the root hash from a list of leaf hashes.
 pub fn root_of(leaves: impl IntoIterator<Item = Digest>) -> Digest {
     let mut frontier = Frontier::default();
     frontier.extend(leaves);
@@ -133,7 +133,7 @@ pub fn root_of(leaves: impl IntoIterator<Item = Digest>) -> Digest {
 mod tests {
     use super::*;
 
-    /// The definition of RFC 6962, section 2.1, word for word: split at the largest power of two below n.
+    /// A literal implementation of RFC 6962, section 2.1: split at the largest power of two below n.
     fn by_definition(leaves: &[Vec<u8>]) -> Digest {
         match leaves {
             [] => Digest::of(b""),

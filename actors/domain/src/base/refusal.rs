@@ -6,7 +6,7 @@ use crate::base::codec::canonical;
 
 macro_rules! reasons {
     ($($tag:literal $variant:ident $text:literal $doc:literal),* $(,)?) => {
-        /// Why the ledger refuses. The text form is stable and UPPER_SNAKE; it is the `reason` of the API.
+        /// The reason code of a refusal. Its UPPER_SNAKE text form is stable and appears as `reason` in the API.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum RefusalReason {
             $(#[doc = $doc] $variant,)*
@@ -15,15 +15,15 @@ macro_rules! reasons {
         canonical!(enum RefusalReason { $($tag => $variant),* });
 
         impl RefusalReason {
-            /// Every reason.
+            /// All reasons.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// The stable text.
+            /// Returns the stable text form.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $text,)* }
             }
 
-            /// What it means, one sentence.
+            /// Returns a one-sentence description.
             pub fn meaning(self) -> &'static str {
                 match self { $(Self::$variant => $doc,)* }
             }
@@ -102,21 +102,21 @@ impl fmt::Display for RefusalReason {
     }
 }
 
-/// Why a command had no effect.
+/// The rejection of a command, which guarantees that the command had no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
     /// The reason.
     pub reason: RefusalReason,
     /// The field concerned.
     pub field: String,
-    /// For a person: what was found and what to do.
+    /// A human-readable description of the problem and its remedy.
     pub detail: String,
 }
 
 canonical!(struct Refusal { reason, field, detail });
 
 impl Refusal {
-    /// A refusal.
+    /// Creates a refusal.
     pub fn new(reason: RefusalReason, field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self {
             reason,

@@ -1,8 +1,8 @@
-//! Texts of manifests and labels: codes of a few letters for the most part.
+//! The string type for manifests and labels, most of which are short codes.
 
 use crate::base::codec::{Canonical, CodecError, Reader, put_text};
 
-/// A text that does not change. Up to 23 bytes are kept in place, longer ones are shared between clones.
+/// An immutable string. Up to 23 bytes are stored inline, and longer strings are shared between clones.
 pub use smol_str::SmolStr as Text;
 
 impl Canonical for Text {

@@ -1,37 +1,37 @@
-//! Text files as people and their programs save them: which characters the bytes stand for, as far as the first bytes say.
+//! Decodes text files, detecting the encoding from their first bytes.
 //!
-//! Every reader of a configuration, a table or a document begins here, so that all take the same forms: UTF-8 with or without a
-//! byte-order mark, and UTF-16 in either order of its bytes, which some programs of Windows call "Unicode".
+//! All parsers of configuration files, tables and documents use this module, so they accept the same encodings: UTF-8
+//! with or without a byte-order mark, and UTF-16 in either byte order (which some Windows programs call "Unicode").
 
 use std::borrow::Cow;
 use std::fmt;
 
-/// A form of Unicode text.
+/// A Unicode encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnicodeForm {
-    /// Bytes.
+    /// UTF-8.
     Utf8,
-    /// Two bytes for most characters, the lower one first.
+    /// UTF-16, little-endian.
     Utf16Little,
-    /// Two bytes for most characters, the higher one first.
+    /// UTF-16, big-endian.
     Utf16Big,
 }
 
-/// What the first bytes of a file say about it.
+/// The encoding detected from a file's first bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Marked {
-    /// The form of the text.
+    /// The encoding.
     pub form: UnicodeForm,
-    /// Length of the byte-order mark, bytes; 0 if there is none.
+    /// Length of the byte-order mark in bytes, or 0 if there is none.
     pub mark: usize,
 }
 
-/// Why bytes are no text.
+/// An error for input that is invalid in its detected encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotText {
-    /// Line of the first character that cannot be read, from 1.
+    /// The line number of the first invalid character, from 1.
     pub line: usize,
-    /// Where it is, in bytes from the start of the file.
+    /// The character's offset from the start of the file, in bytes.
     pub offset: usize,
     form: UnicodeForm,
     byte: Option<u8>,
@@ -59,7 +59,8 @@ impl fmt::Display for NotText {
 impl std::error::Error for NotText {}
 
 impl Marked {
-    /// Looks at the first bytes. Without a mark a zero among the first two tells UTF-16: no text begins with that character.
+    /// Detects the encoding. Without a byte-order mark, a zero in the first two bytes implies UTF-16, since text does
+    /// not start with NUL.
     pub fn of(bytes: &[u8]) -> Self {
         let (form, mark) = match bytes {
             [0xef, 0xbb, 0xbf, ..] => (UnicodeForm::Utf8, 3),
@@ -73,10 +74,10 @@ impl Marked {
     }
 }
 
-/// The characters of a file, without its byte-order mark.
+/// Decodes a file's contents and strips the byte-order mark.
 ///
 /// # Errors
-/// [`NotText`] names the line and what to do.
+/// Fails with [`NotText`], which gives the line and a remedy, if the input is invalid in its detected encoding.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let Marked { form, mark } = Marked::of(bytes);
     let rest = bytes.get(mark..).unwrap_or_default();
@@ -125,7 +126,7 @@ mod tests {
 
     const TEXT: &str = "a = \"Größe 🚢\"\r\nb\n";
 
-    /// A text in every form that is read.
+    /// Encodes `text` in every supported encoding.
     fn forms(text: &str) -> [Vec<u8>; 6] {
         let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();

@@ -1,8 +1,10 @@
-//! Alarms: what is abnormal and wants somebody's answer.
+//! Alarms: abnormal conditions and incidents that need a person's attention.
 //!
-//! An alarm stands from the moment that its cause is there. It leaves the list when its cause is gone *and* somebody has
-//! acknowledged it, in whichever order; one about something that just happened leaves when it is acknowledged. Whoever cannot do anything about it for now shelves it: it is out of sight until then,
-//! and nothing else about it changes. What is abnormal by plan, such as a node that was drained before it stopped, raises none.
+//! An alarm is raised as soon as its cause appears. It is removed once the cause has cleared *and* it has been
+//! acknowledged, in either order. An alarm for a one-off incident is removed on acknowledgement.
+//!
+//! Shelving hides an alarm until a given time without otherwise changing it. Planned conditions, such as stopping a
+//! drained node, raise no alarm.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,35 +21,36 @@ use crate::cluster::store_fault::StoreKind;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
 
-/// The most alarms that are kept. What comes beyond is in the decision log alone.
+/// Maximum number of stored alarms. Further alarms appear only in the decision log.
 pub const ALARMS_MAX: usize = 10_000;
-/// The longest time that an alarm may be shelved, milliseconds: a week.
+/// Maximum time for which an alarm can be shelved, in milliseconds (one week).
 pub const SHELVED_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
-/// The most bytes about earlier causes in an alarm's detail. The oldest stay, so that a flood cannot push them out.
+/// Limits the earlier causes listed in an alarm's detail. The oldest are retained, so that a flood cannot push them
+/// out.
 const EARLIER_MAX: usize = 1000;
 
-/// What an alarm is about. There is one alarm about one thing.
+/// The kind and subject of an alarm. There is at most one alarm per key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AlarmKey {
-    /// A container left the port and was not free to.
+    /// A container left the port without clearance.
     Exit(EquipmentId),
-    /// What the policy rests on has drifted.
+    /// Readings or cargo have drifted from the data that the policy is based on.
     Drift(ChartKey),
-    /// A node is gone that was not drained.
+    /// A node is down without having been drained.
     Node(NodeId),
-    /// The clock of a node is off.
+    /// A node has excessive clock skew.
     Clock(NodeId),
     /// The disk of a node is nearly full.
     Disk(NodeId),
-    /// An open lane is run by no node.
+    /// An open lane is not running on any node.
     Lane(LaneId),
-    /// One officer has decided alone what takes two.
+    /// A single officer made a decision that requires four-eyes approval.
     Alone(EquipmentId),
-    /// This many raw readings are on no node any more. A further loss is a new alarm.
+    /// This many raw readings have no remaining replica. A further loss raises a new alarm.
     Lost(u64),
     /// A node cannot write to the archive.
     Archive(NodeId),
-    /// A node has seen signs of an attack or of misuse.
+    /// A node has detected signs of an attack or misuse.
     Security(Threat),
     /// The account with this user name counts as a separate person without an officer's confirmation.
     Account(Principal),
@@ -65,11 +68,12 @@ pub enum AlarmKey {
     Algorithm(NodeId),
     /// A node has rejected a certificate revocation list.
     Revocation(NodeId),
-    /// A group of containers is treated worse than others of equal risk. Only the detail, which is confidential, says which.
+    /// A group of containers is treated worse than others of equal risk. The group is named only in the confidential
+    /// detail.
     Fairness,
     /// The radiation portal has stopped a container.
     Radiation(EquipmentId),
-    /// An outside witness refuses checkpoints of the log, or does not respond.
+    /// An external witness rejects log checkpoints or does not respond.
     Witness(WitnessName),
     /// A webhook is stalled or suspended.
     Webhook(WebhookName),
@@ -85,7 +89,7 @@ pub enum AlarmKey {
     Collector(EquipmentId),
     /// Containers have waited too long for their selection.
     Selection,
-    /// This many records of the personal data store are on no node any more. A further loss is a new alarm.
+    /// This many personal data records have no remaining replica. A further loss raises a new alarm.
     LostPersonal(u64),
     /// A scanner has delivered nothing for longer than its limit.
     Scanner(DeviceId),
@@ -103,7 +107,7 @@ pub enum AlarmKey {
     Store {
         /// The node.
         node: NodeId,
-        /// Its store.
+        /// The affected store.
         store: StoreKind,
     },
     /// Images are not being read.
@@ -112,20 +116,20 @@ pub enum AlarmKey {
     Backup(BackupAlarm),
 }
 
-/// Why images are not being read.
+/// The kinds of image review alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReviewAlarm {
-    /// No analyst is on duty for them.
+    /// No analyst is on duty for the waiting images.
     Unstaffed,
-    /// Only their first reader is.
+    /// An image needs a second reading, but only its first reader is on duty.
     SecondReader,
     /// A disagreement waits for a senior officer.
     Arbitration,
-    /// One has waited for longer than the policy allows.
+    /// An image has waited longer than the policy allows.
     Overdue,
-    /// The review of a visit that has ended was given up.
+    /// A review was abandoned after its visit had ended.
     Expired,
-    /// A new policy has fewer of them read.
+    /// A new policy sends fewer images to review.
     Lowered,
 }
 
@@ -153,7 +157,7 @@ impl ReviewAlarm {
     }
 }
 
-/// The fault of backups. Those without a node are about the worker's.
+/// The kinds of backup alarm. Variants without a node refer to backups made by the worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum BackupAlarm {
     /// The last backup failed.
@@ -162,20 +166,20 @@ pub enum BackupAlarm {
     Overdue,
     /// The last test restore failed.
     TestFailed,
-    /// The last backup of this node by the command or the timer failed.
+    /// This node's last backup, started from the CLI or by the timer, failed.
     Node(NodeId),
-    /// The store of this node's last backup may keep erased data.
+    /// The store containing this node's last backup may retain erased data.
     Erasure(NodeId),
 }
 
 canonical!(enum BackupAlarm { 1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node) });
 
-/// What needs attention after a restore.
+/// The kinds of alarm raised after a restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RecoveryAlarm {
     /// Releases are frozen.
     Frozen,
-    /// A loss was reported after the confirmation.
+    /// A loss was reported after the recovery was confirmed.
     LateReport,
     /// Containers left between the backup and the restore.
     Exits,
@@ -183,37 +187,37 @@ pub enum RecoveryAlarm {
 
 canonical!(enum RecoveryAlarm { 1 => Frozen, 2 => LateReport, 3 => Exits });
 
-/// What happened in a rollout.
+/// The kinds of policy rollout alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RolloutAlarm {
     /// A canary was rolled back.
     Canary,
-    /// The checkpoints were lowered.
+    /// The requirements for activating a policy were lowered.
     Checkpoints,
 }
 
 canonical!(enum RolloutAlarm { 1 => Canary, 2 => Checkpoints });
 
-/// What security monitoring looks for.
+/// The kinds of suspicious activity that security monitoring detects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Threat {
     /// Repeated authentication failures.
     Authentication,
-    /// Repeated calls without the role that they need.
+    /// Repeated calls without the required role.
     Denied,
     /// Readings with a wrong signature, or replayed ones.
     Forgery,
-    /// Unusually many cases or raw readings read under one name.
+    /// One identity read unusually many cases or raw readings.
     BulkRead,
 }
 
 canonical!(enum Threat { 1 => Authentication, 2 => Denied, 3 => Forgery, 4 => BulkRead });
 
 impl Threat {
-    /// Each.
+    /// All threats.
     pub const ALL: [Self; 4] = [Self::Authentication, Self::Denied, Self::Forgery, Self::BulkRead];
 
-    /// Its name in alarms, metrics and log events.
+    /// Returns the name used in alarms, metrics and log events.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Authentication => "authentication",
@@ -244,7 +248,7 @@ canonical!(enum AlarmKey {
 });
 
 impl AlarmKey {
-    /// What the name begins with.
+    /// Returns the prefix of the alarm's text form, such as `exit`.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Exit(_) => "exit",
@@ -288,7 +292,7 @@ impl AlarmKey {
         }
     }
 
-    /// Whether it reports something that happened, and not a condition that lasts.
+    /// Returns whether the alarm reports a one-off incident instead of an ongoing condition.
     pub(crate) fn is_incident(&self) -> bool {
         matches!(
             self,
@@ -309,7 +313,7 @@ impl AlarmKey {
         )
     }
 
-    /// Whether another detail means another cause, and not only a newer measurement.
+    /// Returns whether a different detail text indicates a new cause, not just a newer measurement.
     pub(crate) fn has_many_causes(&self) -> bool {
         self.is_incident()
             || matches!(
@@ -323,7 +327,7 @@ impl AlarmKey {
             )
     }
 
-    /// The cluster version from which it can be raised.
+    /// Returns the first cluster version in which this alarm can be raised.
     pub fn since(&self) -> Version {
         match self {
             Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
@@ -466,75 +470,75 @@ impl FromStr for AlarmKey {
     }
 }
 
-/// What a person said about an alarm.
+/// A record of a person acknowledging or shelving an alarm.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Response {
-    /// Who.
+    /// The person who responded.
     pub by: Principal,
-    /// When.
+    /// The time of the response.
     pub at: Timestamp,
-    /// What was found, or why it has to wait.
+    /// The result of the investigation, or the reason for shelving.
     pub reason: String,
 }
 
 canonical!(struct Response { by, at, reason });
 
-/// An alarm on the list.
+/// An unresolved alarm.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alarm {
-    /// The log entry that raised it.
+    /// The log entry that raised the alarm.
     pub entry: EntryNo,
-    /// Since when it stands.
+    /// The time at which the alarm was raised.
     pub raised_at: Timestamp,
-    /// What happened, for people.
+    /// A human-readable description of the cause.
     pub detail: String,
-    /// How often its cause came back before it was dealt with, with the first time.
+    /// The number of times the cause has occurred while unresolved, including the first.
     pub times: u32,
-    /// When its cause was gone.
+    /// The time at which the condition returned to normal, if it has.
     pub returned_at: Option<Timestamp>,
-    /// Somebody has seen to it.
+    /// The acknowledgement, if any.
     pub acknowledged: Option<Response>,
-    /// Out of sight until then, and why.
+    /// The time until which the alarm is shelved, and the response that shelved it.
     pub shelved: Option<(Timestamp, Response)>,
 }
 
 canonical!(struct Alarm { entry, raised_at, detail, times, returned_at, acknowledged, shelved });
 
 impl Alarm {
-    /// Whether it is out of sight for now.
+    /// Returns whether the alarm is shelved at `now`.
     pub fn is_shelved(&self, now: Timestamp) -> bool {
         self.shelved.as_ref().is_some_and(|(until, _)| now < *until)
     }
 }
 
-/// All alarms that are not dealt with. Cloning is O(1).
+/// All unresolved alarms. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Alarms(OrdMap<AlarmKey, Alarm>);
 
 canonical!(newtype Alarms);
 
 impl Alarms {
-    /// One of them.
+    /// Looks up an alarm.
     pub fn get(&self, key: &AlarmKey) -> Option<&Alarm> {
         self.0.get(key)
     }
 
-    /// All of them, by what they are about.
+    /// Iterates over all alarms in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&AlarmKey, &Alarm)> {
         self.0.iter()
     }
 
-    /// Whether there is a cause for this one right now.
+    /// Returns whether the alarm exists and its cause is still present, even if it is acknowledged or shelved.
     pub fn stands(&self, key: &AlarmKey) -> bool {
         self.get(key).is_some_and(|alarm| alarm.returned_at.is_none())
     }
 
-    /// Whether there are as many as are kept.
+    /// Returns whether `ALARMS_MAX` has been reached.
     pub fn is_full(&self) -> bool {
         self.0.len() >= ALARMS_MAX
     }
 
-    /// The drift alarms whose charts began anew, by themselves or with another policy, are over.
+    /// Removes the drift alarms whose charts have restarted, either on their own or because of a policy change.
     pub(crate) fn keep_drift(&mut self, stands: impl Fn(&ChartKey) -> bool) {
         let settled = |key: &AlarmKey| matches!(key, AlarmKey::Drift(chart) if !stands(chart));
         if self.0.keys().any(settled) {
@@ -545,7 +549,7 @@ impl Alarms {
         }
     }
 
-    /// The cause is there. One that was there before and came back wants an answer again.
+    /// Raises an alarm. If its cause had cleared and now recurs, the alarm must be acknowledged again.
     pub(crate) fn raise(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, detail: String) {
         let full = self.is_full();
         match self.0.get_mut(&key) {
@@ -572,7 +576,8 @@ impl Alarms {
         }
     }
 
-    /// Like [`Self::raise`], but a further incident or another cause makes a listed alarm new again, even a shelved one.
+    /// Like [`Self::raise`], but a further incident or a new cause resets an existing alarm to unacknowledged and
+    /// unshelved.
     pub(crate) fn renew(&mut self, key: AlarmKey, entry: EntryNo, at: Timestamp, mut detail: String) {
         let is_news = |known: &&Alarm| key.is_incident() || (key.has_many_causes() && !known.detail.contains(&detail));
         let Some(known) = self.0.get(&key).filter(is_news) else {
@@ -599,9 +604,9 @@ impl Alarms {
         self.0.insert(key, alarm);
     }
 
-    /// The cause is gone.
+    /// Records that the cause has cleared, and removes the alarm if it was acknowledged.
     pub(crate) fn clear(&mut self, key: &AlarmKey, at: Timestamp) {
-        // These need no answer once the container is dealt with, and would otherwise fill the list.
+        // These need no acknowledgement once the container is dealt with, and would otherwise fill the list.
         if matches!(
             key,
             AlarmKey::Manifest(_) | AlarmKey::Storage(_) | AlarmKey::ImageReview(_)
@@ -616,10 +621,10 @@ impl Alarms {
         }
     }
 
-    /// Somebody has seen to it.
+    /// Acknowledges an alarm, and removes it unless its cause is ongoing.
     pub(crate) fn acknowledge(&mut self, key: &AlarmKey, response: Response) {
         if let Some(known) = self.0.get_mut(key) {
-            // What has happened once does not end by itself: there is nothing more to wait for.
+            // An incident has no condition that could clear later.
             match known.returned_at.is_some() || key.is_incident() {
                 true => drop(self.0.remove(key)),
                 false => known.acknowledged = Some(response),
@@ -627,14 +632,14 @@ impl Alarms {
         }
     }
 
-    /// Out of sight until a time; in sight again if that is over already.
+    /// Shelves an alarm until `until`. A time in the past unshelves it.
     pub(crate) fn shelve(&mut self, key: &AlarmKey, until: Timestamp, response: Response) {
         if let Some(known) = self.0.get_mut(key) {
             known.shelved = (until > response.at).then_some((until, response));
         }
     }
 
-    /// The nodes are those of another cluster.
+    /// Removes the alarms about nodes, for use when those nodes belong to a former cluster.
     pub(crate) fn forget_nodes(&mut self) {
         let of_nodes = |key: &AlarmKey| {
             matches!(
@@ -654,7 +659,7 @@ impl Alarms {
             .collect();
     }
 
-    /// There is nothing any more that it could be about.
+    /// Removes an alarm without acknowledgement, because its subject no longer exists.
     pub(crate) fn forget(&mut self, key: &AlarmKey) {
         self.0.remove(key);
     }

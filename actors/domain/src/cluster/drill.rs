@@ -1,38 +1,39 @@
-//! Drills: somebody hurts the cluster that runs, on purpose and for a while, to practise what to do about it.
+//! Drills: deliberate, time-limited fault injection into a live cluster, to rehearse the response.
 //!
-//! A drill is in the decision log from its plan to its end. Only one is under way at a time, it begins only with a margin, and it is over
-//! by itself: nodes do themselves no harm in the name of a drill that the log does not know or that has ended.
+//! The decision log records each drill from its plan to its end. Only one drill runs at a time. It starts only if the
+//! cluster has a safety margin, and it expires automatically. Nodes never inject faults for a drill that is not in the
+//! log or has ended.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 
-/// The longest name of a drill, bytes.
+/// Maximum length of a drill's name, in bytes.
 pub const NAME_MAX: usize = 64;
-/// The longest plan, bytes: the text of its file.
+/// Maximum size of a drill's plan file, in bytes.
 pub const PLAN_MAX: usize = 16 << 10;
-/// The longest that a drill may last, milliseconds of log time.
+/// Maximum duration of a drill, in milliseconds of log time.
 pub const LASTS_MAX_MS: u64 = 24 * 3_600_000;
 
-/// How long an approval holds, milliseconds of log time: a shift.
+/// Lifetime of an approval, in milliseconds of log time (one shift).
 pub const APPROVED_MS: u64 = 8 * 3_600_000;
-/// So many approvals may wait for their drills.
+/// Maximum number of unused approvals.
 pub const APPROVALS_MAX: usize = 100;
 
-/// What the ledger knows of drills.
+/// The ledger's drill state.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Drills {
-    /// The one that has begun and that nobody has ended. Its time may be over.
+    /// The drill that was started and not explicitly ended. It may have expired.
     pub begun: Option<Drill>,
-    /// A drill begins only if somebody else has approved its plan.
+    /// If true, a drill can start only after a second person has approved its plan.
     pub second_person: bool,
-    /// Those that are not used yet. Their time may be over.
+    /// Unused approvals, some of which may have expired.
     pub approvals: Vec<Approval>,
 }
 
 canonical!(struct Drills { begun, second_person, approvals });
 
 impl Drills {
-    /// The approvals that hold at this time.
+    /// Returns the approvals that have not expired at `now`.
     pub fn approvals(&self, now: Timestamp) -> impl Iterator<Item = &Approval> {
         self.approvals.iter().filter(move |approval| now < approval.ends)
     }
@@ -50,65 +51,65 @@ impl Drills {
     }
 }
 
-/// Somebody agrees that another one runs a drill, once.
+/// A person's approval for someone else to run a drill once.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Approval {
-    /// What the drill is called.
+    /// The drill's name.
     pub name: String,
-    /// Which plan exactly: [`plan_digest`].
+    /// The [`plan_digest`] of the approved plan.
     pub plan: Digest,
-    /// Who agrees.
+    /// The approver.
     pub by: Principal,
-    /// When it counts for nothing any more.
+    /// The expiry time.
     pub ends: Timestamp,
 }
 
 canonical!(struct Approval { name, plan, by, ends });
 
-/// What a plan is known by, whichever line ends its file was saved with.
+/// Hashes a plan, ignoring line-ending style and trailing whitespace.
 pub fn plan_digest(plan: &str) -> Digest {
     Digest::of(plan.replace("\r\n", "\n").trim_end().as_bytes())
 }
 
-/// A drill under way.
+/// A drill in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Drill {
-    /// What it is called.
+    /// The drill's name.
     pub name: String,
-    /// The text of its file. Nodes do themselves no other kind of harm than it names.
+    /// The contents of the plan file. Nodes inject only the kinds of fault that it lists.
     pub plan: String,
-    /// Who leads it.
+    /// The person running the drill.
     pub by: Principal,
-    /// The log entry that it began with, which names it.
+    /// The log entry that started the drill, which serves as its id.
     pub entry: EntryNo,
-    /// When it began.
+    /// The start time.
     pub at: Timestamp,
-    /// When it is over, whether or not anybody ends it.
+    /// The time at which the drill expires, unless it is ended earlier.
     pub ends: Timestamp,
 }
 
 canonical!(struct Drill { name, plan, by, entry, at, ends });
 
-/// What a drill has shown.
+/// The outcome of a drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DrillVerdict {
-    /// Everything held that was to hold.
+    /// All checks passed.
     Passed,
-    /// Something did not.
+    /// At least one check failed.
     Failed,
-    /// The fault did nothing, or too little was going on to tell.
+    /// The fault had no effect, or there was too little activity to judge.
     Inconclusive,
-    /// It was stopped before its end.
+    /// The drill was stopped early.
     Aborted,
 }
 
 canonical!(enum DrillVerdict { 1 => Passed, 2 => Failed, 3 => Inconclusive, 4 => Aborted });
 
 impl DrillVerdict {
-    /// All of them.
+    /// All verdicts.
     pub const ALL: [Self; 4] = [Self::Passed, Self::Failed, Self::Inconclusive, Self::Aborted];
 
-    /// The word in API, reports and logs.
+    /// Returns the name used in the API, reports and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Passed => "passed",

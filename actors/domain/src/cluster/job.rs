@@ -9,28 +9,28 @@ use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::cluster::alarm::{AlarmKey, BackupAlarm};
 use crate::screening::rollout::Evaluation;
 
-/// The hold rates that training accepts, in millionths.
+/// The hold rates that training accepts, in parts per million.
 pub(crate) const HOLD_RATES_PPM: RangeInclusive<u32> = 100..=500_000;
 /// A running job is lost after this long without a report.
 const LEASE_MS: u64 = 3 * 60_000;
-/// A day, plus time for a slow backup and a change to winter time.
+/// A day, plus slack for a slow backup and a daylight-saving change.
 const BACKUP_OVERDUE_HOURS: u64 = 30;
 const HISTORY_PER_KIND: usize = 10;
 
-/// The kind of a job. At most one of each kind is open.
+/// The kind of a job. At most one job of each kind is queued or running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobKind {
     /// A backup with raw readings.
     Backup,
     /// A restore of the newest backup into a temporary directory.
     TestRestore,
-    /// Commissioning from the stored readings.
+    /// Training and calibration on the stored readings.
     Training,
 }
 
 canonical!(enum JobKind { 1 => Backup, 2 => TestRestore, 3 => Training });
 
-/// The requested work. It has no text, so it cannot carry a path or a command.
+/// The requested work. It has no string fields, so a request cannot inject a path or a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobSpec {
     /// See [`JobKind::Backup`].
@@ -39,7 +39,7 @@ pub enum JobSpec {
     TestRestore,
     /// See [`JobKind::Training`].
     Training {
-        /// The share of compliant containers that may be held, in millionths.
+        /// The share of compliant containers that may be held, in parts per million.
         hold_rate_ppm: u32,
         /// Use fewer examples and tests.
         quick: bool,
@@ -49,7 +49,7 @@ pub enum JobSpec {
 canonical!(enum JobSpec { 1 => Backup, 2 => TestRestore, 3 => Training { hold_rate_ppm, quick } });
 
 impl JobSpec {
-    /// Its kind.
+    /// Returns the job's kind.
     pub fn kind(self) -> JobKind {
         match self {
             Self::Backup => JobKind::Backup,
@@ -72,7 +72,7 @@ pub enum JobState {
     Failed,
     /// Cancelled by a person or by a restore.
     Cancelled,
-    /// Its worker has stopped reporting.
+    /// The worker has stopped reporting.
     Lost,
 }
 
@@ -89,7 +89,7 @@ impl JobState {
 pub struct TrainingResult {
     /// The proposed policy.
     pub policy: Digest,
-    /// Its measured rates.
+    /// The policy's measured error rates.
     pub evaluation: Evaluation,
     /// The commitment to the HTML report in the personal data store.
     pub report: Digest,
@@ -97,16 +97,16 @@ pub struct TrainingResult {
 
 canonical!(struct TrainingResult { policy, evaluation, report });
 
-/// A command about jobs. An accepted one is logged unchanged.
+/// A command that changes the job state. If accepted, it is logged unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JobChange {
-    /// Queues a job, whose id is the log entry.
+    /// Queues a job. The log entry's number becomes the job id.
     Request(JobSpec),
     /// Cancels an open job.
     Cancel {
         /// The job's id.
         job: EntryNo,
-        /// Its kind, which determines the required role.
+        /// The job's kind, which determines the required role.
         kind: JobKind,
     },
     /// A worker's report.
@@ -123,7 +123,7 @@ pub enum JobChange {
 canonical!(enum JobChange { 1 => Request(spec), 2 => Cancel { job, kind }, 3 => Update { job, update }, 4 => Schedule(nightly) });
 
 impl JobChange {
-    /// The training result that it reports, if any.
+    /// Returns the reported training result, if any.
     pub fn result(&self) -> Option<&TrainingResult> {
         match self {
             Self::Update {
@@ -147,7 +147,7 @@ pub enum JobUpdate {
         /// Progress of that step, 0 to 100.
         percent: u32,
     },
-    /// The job failed for this cause.
+    /// The job failed with this error message.
     Failure(String),
     /// The job succeeded. Only training has a result.
     Success(Option<TrainingResult>),
@@ -158,7 +158,7 @@ canonical!(enum JobUpdate { 1 => Claim, 2 => Progress { step, percent }, 3 => Fa
 /// One job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {
-    /// The log entry that requested it.
+    /// The log entry that requested the job.
     pub id: EntryNo,
     /// The requested work.
     pub spec: JobSpec,
@@ -182,7 +182,8 @@ pub struct Job {
 canonical!(struct Job { id, spec, requested_by, requested_at, updated_at, detail, percent, result, state, worker });
 
 impl Job {
-    /// Its state. An expired lease needs no event, so a worker can resume after an outage of the cluster.
+    /// Returns the state at `now`. Lease expiry is computed instead of logged, so a worker can resume after a cluster
+    /// outage.
     pub fn state_at(&self, now: Timestamp) -> JobState {
         match self.state {
             JobState::Running if now.millis_since(self.updated_at) > LEASE_MS => JobState::Lost,
@@ -211,7 +212,7 @@ impl Job {
     }
 }
 
-/// The last ten jobs of each kind, and its last successful one.
+/// The job history: for each kind, the last ten jobs and the last successful job.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Jobs {
     recent: OrdMap<EntryNo, Job>,
@@ -221,12 +222,12 @@ pub struct Jobs {
 canonical!(struct Jobs { recent, nightly_since });
 
 impl Jobs {
-    /// The job with this id.
+    /// Looks up a job by id.
     pub fn get(&self, id: EntryNo) -> Option<&Job> {
         self.recent.get(&id)
     }
 
-    /// All jobs.
+    /// Iterates over all jobs, newest first.
     pub fn newest_first(&self) -> impl Iterator<Item = &Job> {
         self.recent.values().rev()
     }
@@ -235,22 +236,22 @@ impl Jobs {
         self.newest_first().filter(move |job| job.spec.kind() == kind)
     }
 
-    /// The last successful job of a kind.
+    /// Returns the last successful job of a kind.
     pub fn last_good(&self, kind: JobKind) -> Option<&Job> {
         self.of_kind(kind).find(|job| job.state == JobState::Succeeded)
     }
 
-    /// Whether a worker is running a job.
+    /// Returns whether any job is running.
     pub fn any_running(&self, now: Timestamp) -> bool {
         self.newest_first().any(|job| job.state_at(now) == JobState::Running)
     }
 
-    /// Whether a backup is expected every night.
+    /// Returns whether a backup is expected every night.
     pub fn is_nightly(&self) -> bool {
         self.nightly_since.is_some()
     }
 
-    /// The backup alarms whose cause is present, each with its text.
+    /// Returns the key and detail of each backup alarm that should currently be raised.
     pub(crate) fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
         let mut causes = Vec::new();
         for (kind, alarm, name) in [
@@ -263,7 +264,7 @@ impl Jobs {
                 JobState::Lost => Some("its worker stopped responding"),
                 _ => None,
             });
-            // 120 characters fit the size limit of an alarm's text in any script.
+            // 120 characters fit within the byte limit for alarm details, even if all are multi-byte.
             causes
                 .extend(cause.map(|cause| (AlarmKey::Backup(alarm), format!("the last {name} failed: {cause:.120}"))));
         }
@@ -303,7 +304,7 @@ impl Jobs {
         }
     }
 
-    /// Cancels the open jobs, which include the backup that was restored.
+    /// Cancels all open jobs after a restore, including the job that made the restored backup.
     pub(crate) fn note_restore(&mut self, at: Timestamp) {
         let open = Vec::from_iter(self.newest_first().filter(|job| job.state.is_open()).map(|job| job.id));
         for id in open {

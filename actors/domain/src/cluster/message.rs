@@ -1,5 +1,5 @@
-//! What actors tell each other and devices, on one node or between nodes. Messages are for speed; whatever must not be
-//! lost is ledger state.
+//! Messages exchanged between actors, and between lanes and devices, within or across nodes. Messages are a best-effort
+//! fast path: anything that must not be lost is stored in the ledger.
 
 use crate::base::finding::Finding;
 use crate::base::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
@@ -9,36 +9,36 @@ pub use crate::sensing::device_reason::DeviceReason;
 use crate::sensing::evidence::{Ability, Modality, Weights};
 use crate::sensing::reading::SignedReading;
 
-/// A message to an actor, with the sender's view of who that is.
+/// A message addressed to a specific placement of an actor.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Envelope {
-    /// To whom.
+    /// The recipient.
     pub to: ActorKey,
-    /// Under which placement the sender believes it to run; another epoch refuses it.
+    /// The recipient's epoch as known to the sender. An actor with a different epoch rejects the message.
     pub to_epoch: Epoch,
-    /// From whom.
+    /// The sender.
     pub from: ActorKey,
     /// W3C trace context, empty if none.
     pub traceparent: String,
-    /// What.
+    /// The payload.
     pub message: Message,
 }
 
-/// What actors tell each other. All of these may be lost without harm.
+/// A message between actors. Losing any of these is safe.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Message {
-    /// Lane to fusion: what a source knows after a sample.
+    /// Lane to fusion: a source's evidence after a sample.
     Feature(Feature),
-    /// Fusion to lane: enough is known.
+    /// Fusion to lane: there is enough evidence to stop the pass.
     Steer(Steer),
-    /// Lane to scheduler: how it stands.
+    /// Lane to scheduler: the lane's current load.
     LaneLoad(LaneLoad),
 }
 
-/// What one source knows after one sample of a running pass.
+/// One source's cumulative evidence after a sample of a running pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Feature {
-    /// The lane, so that the answer finds its way.
+    /// The lane to reply to.
     pub lane: LaneId,
     /// The lane's epoch.
     pub lane_epoch: Epoch,
@@ -46,63 +46,63 @@ pub struct Feature {
     pub inspection: InspectionNo,
     /// The pass.
     pub pass: PassNo,
-    /// The source.
+    /// The source device.
     pub device: DeviceId,
-    /// Its modality.
+    /// The device's modality.
     pub modality: Modality,
-    /// After which sample.
+    /// The latest sample included.
     pub sample: SampleNo,
-    /// How well it sees.
+    /// How well the sensor can see the load.
     pub ability: Ability,
-    /// What it knows, cumulative.
+    /// The cumulative weights of evidence.
     pub weights: Weights,
-    /// Nothing more will come from this source in this pass.
+    /// True for this source's final message of the pass.
     pub last: bool,
-    /// How many sensors take part in the pass, so that fusion knows when all have spoken.
+    /// The number of sensors in the pass, which lets fusion detect when all have reported.
     pub sources: u32,
 }
 
-/// What fusion answers.
+/// Fusion's instruction to a lane to end a pass early.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Steer {
     /// The inspection.
     pub inspection: InspectionNo,
     /// The pass.
     pub pass: PassNo,
-    /// After which sample this was known.
+    /// The sample after which the decision was made.
     pub sample: SampleNo,
-    /// Enough is known: stop. Lanes let their sensors go on by themselves, so nobody sends anything else.
+    /// Whether to stop. Always true in practice, because lanes continue by default.
     pub stop: bool,
 }
 
-/// How a lane stands, as its actor sees it.
+/// A lane actor's report of its load and attached devices.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneLoad {
-    /// Which lane.
+    /// The reporting lane.
     pub lane: LaneId,
-    /// Under which placement.
+    /// The lane's placement epoch.
     pub epoch: Epoch,
     /// Modalities whose sensors are attached right now.
     pub live: Vec<Modality>,
     /// A controller is attached.
     pub controller: bool,
-    /// When the lane expects to be free, on the port's clock; in the past if it is.
+    /// The time at which the lane expects to be free, on the port's clock. In the past if the lane is idle.
     pub free_at: Timestamp,
-    /// Moving average of what a pass takes, seconds of the port's clock.
+    /// Moving average of the pass duration, in seconds on the port's clock.
     pub pass_s: u32,
 }
 
-/// A device to the lane's actor.
+/// A message from a device to its lane actor.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FromDevice {
     /// A measurement.
     Reading(SignedReading),
-    /// A container stands before the lane; called up or not.
+    /// A container has arrived at the lane, whether or not it was called up.
     Arrived {
-        /// Which container.
+        /// The container number.
         equipment: EquipmentId,
     },
-    /// The sensor has nothing more to say about this pass.
+    /// The sensor has sent all its readings for this pass.
     PassEnded {
         /// The inspection.
         inspection: InspectionNo,
@@ -111,42 +111,42 @@ pub enum FromDevice {
     },
 }
 
-/// What came of a sensor's readings in a pass.
+/// Feedback to a sensor on how its readings in a pass were processed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PassReport {
     /// The inspection.
     pub inspection: InspectionNo,
     /// The pass.
     pub pass: PassNo,
-    /// The pass broke off: nothing of it counts, and the container is scanned again.
+    /// The pass was aborted: its evidence is ignored and the container is scanned again.
     pub broke_off: bool,
-    /// How many readings were taken, those before the first sample included.
+    /// The number of accepted readings, including those before the first sample.
     pub taken: u32,
-    /// Those that were not, by reason.
+    /// The rejected readings, grouped by reason.
     pub refused: Vec<RefusedReadings>,
-    /// How well the sensor could see; none if it showed nothing.
+    /// How well the sensor could see the load, or `None` if it produced no evidence.
     pub ability: Option<Ability>,
-    /// What was odd about its readings. What they say about the container is not the device's business.
+    /// Findings about the quality of the readings. Findings about the container are not disclosed to devices.
     pub findings: Vec<Finding>,
 }
 
 /// Readings of a pass that were refused for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefusedReadings {
-    /// Why.
+    /// The reason for rejection.
     pub reason: DeviceReason,
-    /// How many.
+    /// The number of readings.
     pub count: u32,
-    /// About the first of them, for a person.
+    /// Human-readable details of the first rejection.
     pub detail: String,
 }
 
-/// The lane's actor to a device.
+/// A message from a lane actor to a device.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToDevice {
-    /// The lane takes the device.
+    /// The lane has accepted the device.
     Welcome {
-        /// The lane's placement.
+        /// The lane's placement epoch.
         lane_epoch: Epoch,
     },
     /// This container comes next.
@@ -155,12 +155,12 @@ pub enum ToDevice {
         inspection: InspectionNo,
         /// The container.
         equipment: EquipmentId,
-        /// The lane's placement.
+        /// The lane's placement epoch.
         lane_epoch: Epoch,
-        /// The log entry that assigned it.
+        /// The log entry that assigned the container to the lane.
         entry: EntryNo,
     },
-    /// The pass has started: measure.
+    /// The pass has started, and the device should begin measuring.
     Start {
         /// The inspection.
         inspection: InspectionNo,
@@ -168,50 +168,50 @@ pub enum ToDevice {
         equipment: EquipmentId,
         /// The pass.
         pass: PassNo,
-        /// The lane's placement.
+        /// The lane's placement epoch.
         lane_epoch: Epoch,
     },
-    /// Go on: readings up to here are taken in.
+    /// Acknowledges the readings so far. The device should continue measuring.
     Continue {
         /// The inspection.
         inspection: InspectionNo,
-        /// Up to which sample.
+        /// The last acknowledged sample.
         sample: SampleNo,
     },
-    /// Enough is known, or the pass broke off.
+    /// The device should stop measuring, because there is enough evidence or the pass was aborted.
     Stop {
         /// The inspection.
         inspection: InspectionNo,
-        /// After which sample this was known.
+        /// The sample after which the decision was made.
         sample: SampleNo,
     },
-    /// Move the barrier, if [`BarrierGuard`](crate::barrier::BarrierGuard) does not refuse the order.
+    /// Orders the barrier to move, unless [`BarrierGuard`](crate::barrier::BarrierGuard) rejects the order.
     Barrier {
-        /// Open for this container; false sends it to the holding area with the exit closed.
+        /// If true, the barrier opens. Otherwise the exit stays closed and the container goes to the holding area.
         open: bool,
         /// The inspection.
         inspection: InspectionNo,
         /// The container.
         equipment: EquipmentId,
-        /// The lane's placement.
+        /// The lane's placement epoch.
         lane_epoch: Epoch,
         /// The log entry of the conclusion.
         entry: EntryNo,
     },
     /// A reading or report was refused.
     Refused {
-        /// Sequence number of the reading, 0 if it was none.
+        /// The reading's sequence number, or 0 if the message was not a reading.
         sequence: u64,
-        /// Why.
+        /// The reason for rejection.
         reason: DeviceReason,
-        /// For a person.
+        /// Human-readable details.
         detail: String,
     },
-    /// A pass is over.
+    /// The report on a finished pass.
     PassReport(PassReport),
-    /// The lane gives the device up; attach again.
+    /// The lane has detached the device, which should attach again.
     Detached {
-        /// Why.
+        /// The reason for detaching.
         reason: DeviceReason,
     },
 }

@@ -1,23 +1,23 @@
-//! Where actors run: the keys of the four kinds, the nodes that can carry them, and the placement that the ledger grants.
+//! Actor placement: actor keys, the placements recorded in the ledger, and the planner that assigns actors to nodes.
 
 use std::fmt;
 
 use crate::base::codec::{Canonical, canonical};
 use crate::base::id::{BootId, Epoch, LaneId, NodeId, TerminalId, Timestamp};
 
-/// How many fusion shards there are. Fixed for the life of a cluster.
+/// The number of fusion shards, fixed for the life of a cluster.
 pub const FUSION_SHARDS: u8 = 64;
 
-/// An actor whose home is ledger state.
+/// Identifies an actor whose placement is recorded in the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ActorKey {
     /// Runs the passes of a lane.
     Lane(LaneId),
-    /// Profiles and concludes the inspections whose number has this remainder.
+    /// Profiles and concludes the inspections whose number modulo `FUSION_SHARDS` equals this shard.
     Fusion(u8),
     /// Assigns the containers of a terminal to its lanes.
     Scheduler(TerminalId),
-    /// Places the others; runs on the leader.
+    /// Places the other actors. Runs on the leader.
     Placement,
 }
 
@@ -34,88 +34,90 @@ impl fmt::Display for ActorKey {
     }
 }
 
-/// The fusion shard of an inspection.
+/// Returns the fusion shard responsible for an inspection.
 pub fn shard_of(inspection: crate::base::id::InspectionNo) -> u8 {
     u8::try_from(inspection.0 % u64::from(FUSION_SHARDS)).unwrap_or(0)
 }
 
-/// A node as the ledger knows it.
+/// The ledger's record of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRecord {
-    /// The process that last came up.
+    /// The boot id of the most recently registered process.
     pub boot: BootId,
-    /// It is up, as far as the leader knows.
+    /// Whether the leader considers the node up.
     pub up: bool,
-    /// Relative capacity for actors; 0 carries none.
+    /// Relative capacity for actors. A node with capacity 0 runs none.
     pub capacity: u32,
-    /// Highest cluster version it speaks.
+    /// The highest cluster version that the node supports.
     pub version: u32,
-    /// Since when it has been up or down.
+    /// The time at which the node last came up or went down.
     pub since: Timestamp,
 }
 
 canonical!(struct NodeRecord { boot, up, capacity, version, since });
 
-/// Where an actor runs.
+/// The assignment of an actor to a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placement {
     /// The node.
     pub node: NodeId,
-    /// The process on it.
+    /// The boot id of the node's process.
     pub boot: BootId,
     /// The version of this placement.
     pub epoch: Epoch,
-    /// False once the process was declared down: nobody runs the actor until it is placed again.
+    /// False once the process has been declared down. The actor does not run until it is placed again.
     pub live: bool,
 }
 
 canonical!(struct Placement { node, boot, epoch, live });
 
-/// A node that may carry actors now: up in the ledger, and heard of.
+/// A node that can run actors: it is marked as up in the ledger, and its heartbeats have been received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Home {
     /// The node.
     pub node: NodeId,
-    /// Its process.
+    /// The boot id of the node's process.
     pub boot: BootId,
     /// Relative capacity.
     pub capacity: u32,
-    /// It has been silent for a while and may be lost: it keeps what it carries and gets nothing new.
+    /// The node has missed heartbeats and may be down. It retains its actors but receives no new ones.
     pub suspect: bool,
 }
 
-/// An actor that should be placed.
+/// The planner's input for one actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tenant {
-    /// Which actor.
+    /// The actor's key.
     pub key: ActorKey,
-    /// Where it is now.
+    /// The current placement, if any.
     pub now: Option<Placement>,
-    /// Nodes it prefers; any will do if empty or if none of them is a home.
+    /// Preferred nodes. Ignored if empty or if none of them is eligible.
     pub prefers: Vec<NodeId>,
-    /// It has work that a move would break off.
+    /// The actor has work in progress that a move would abort.
     pub busy: bool,
 }
 
 /// A placement to propose.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Move {
-    /// Which actor.
+    /// The actor to move.
     pub key: ActorKey,
-    /// The placement that the plan saw.
+    /// The actor's epoch at planning time, used as a compare-and-swap guard.
     pub expect: Epoch,
-    /// To which node.
+    /// The target node.
     pub node: NodeId,
-    /// To which process.
+    /// The boot id of the target process.
     pub boot: BootId,
 }
 
-/// The wanted placement as moves from the present one. A pure function of its arguments: every leader plans the same.
+/// Plans the moves from the current placement towards the desired one. This is a pure function, so every leader
+/// computes the same plan.
 ///
-/// Actors without a living home move at once. Actors at home stay there, unless their node carries more than a quarter
-/// above its fair share; then at most two, or a tenth of them all, move in one round, and never busy ones. A suspect gets
-/// none and gives none away. Where to: rendezvous hashing with bounded load, so that the loss of a node moves only what
-/// it carried.
+/// Actors without a live placement are placed immediately. Other actors move only if their node is more than 25% above
+/// its fair share. Each round rebalances at most two actors of a kind or a tenth of them, whichever is more, and never
+/// a busy actor. Suspect nodes neither gain nor lose actors.
+///
+/// Targets are chosen by rendezvous hashing with bounded load, so losing a node moves only that node's actors.
 pub fn solve(tenants: &[Tenant], homes: &[Home]) -> Vec<Move> {
     let mut moves = Vec::new();
     for class in [is_lane as fn(&ActorKey) -> bool, is_fusion, is_scheduler] {
@@ -169,7 +171,8 @@ fn solve_class(tenants: &[&Tenant], homes: &[Home], moves: &mut Vec<Move>) {
                     attraction(&tenant.key, node),
                 )
             });
-        // The share of suspects is in the bounds of the others; who has no home cannot wait for it.
+        // The load bounds reserve a share for suspect nodes, so all other nodes may be full. An unplaced actor cannot
+        // wait, and falls back to the least loaded node.
         let crowded = || (0..homes.len()).filter(takes).min_by_key(|index| load[*index]);
         let Some(target) = target.or_else(|| from.is_none().then(crowded).flatten()) else {
             return false;
@@ -202,7 +205,8 @@ fn solve_class(tenants: &[&Tenant], homes: &[Home], moves: &mut Vec<Move>) {
     }
 }
 
-/// How strongly a node attracts an actor, or something else that has to be somewhere: highest wins (rendezvous hashing).
+/// Returns the rendezvous hashing score of `node` for `key`, which may identify an actor or any other placed item. The
+/// highest score wins.
 pub(crate) fn attraction(key: &(impl Canonical + Clone), node: NodeId) -> u64 {
     let digest = crate::base::id::Digest::of(&crate::base::codec::to_bytes(&(key.clone(), node)));
     digest.0[..8]
@@ -293,8 +297,8 @@ mod tests {
         let kept = carried(&tenants, 2);
         let mut doubtful = homes(&[1, 2, 3]);
         doubtful[1].suspect = true;
-        assert_eq!(solve(&tenants, &doubtful), [], "nobody moves for a suspicion");
-        // Another node is lost meanwhile: all it carried goes to the one that is not suspected.
+        assert_eq!(solve(&tenants, &doubtful), [], "suspicion alone must not move actors");
+        // Node 3 now fails, and all its actors go to the only node that is not suspect.
         let (after, _) = settle(tenants, &doubtful[..2]);
         assert_eq!(carried(&after, 2), kept);
         assert_eq!(carried(&after, 1), usize::from(FUSION_SHARDS) - kept);
@@ -339,7 +343,7 @@ mod tests {
             .collect();
         for step in solve(&lanes, &homes(&[1, 2, 3])) {
             let ActorKey::Lane(lane) = step.key else {
-                panic!("a lane was asked for")
+                panic!("expected a lane")
             };
             assert_eq!(u64::from(lane.0), step.node.0);
         }

@@ -1,58 +1,60 @@
-//! Whether a node can serve (P18). `/readyz`, gRPC health, `cluster wait` and systemd all go by this rule.
+//! Determines whether a node is ready to serve requests (P18). `/readyz`, gRPC health, `cluster wait` and systemd all
+//! use this check.
 
 use std::fmt;
 
 use crate::base::id::NodeId;
 
-/// What a node knows about itself.
+/// The node-local inputs to the readiness check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Vitals {
-    /// Its certificate is expired or revoked.
+    /// The node's certificate is expired or revoked.
     pub certificate_invalid: bool,
-    /// More than half of the voters answer it.
+    /// More than half of the voters respond to this node.
     pub has_quorum: bool,
-    /// Who leads.
+    /// This node's view of the leader.
     pub leader: Leader,
-    /// The ledger has this process as up, so the leader has heard it.
+    /// The ledger lists this process as up, which shows that it has reached the leader.
     pub registered: bool,
-    /// For how long it has lacked an entry that another node has applied, milliseconds.
+    /// How long this node has been missing an entry that another node has applied, in milliseconds.
     pub overtaken_ms: u64,
 }
 
 /// The leader, as a node sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leader {
-    /// It knows of none.
+    /// No leader is known.
     Unknown,
     /// The node itself.
     Itself,
     /// Another node.
     Other {
-        /// Which one.
+        /// The leader's id.
         node: NodeId,
-        /// It answers this node.
+        /// Whether the leader responds to this node.
         answers: bool,
-        /// This node has applied everything that the leader had applied this long ago, milliseconds. None if that was never so.
+        /// Replication lag in milliseconds: this node has applied everything that the leader had applied that long ago.
+        /// `None` if it has never caught up.
         behind_ms: Option<u64>,
     },
 }
 
-/// Why a node cannot serve.
+/// The reason that a node is not ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NotReady {
-    /// Clients and nodes refuse its certificate.
+    /// Clients and peers would reject the node's certificate.
     Certificate,
-    /// Too few voters answer.
+    /// Too few voters respond.
     NoQuorum,
-    /// It knows no leader.
+    /// No leader is known.
     NoLeader,
-    /// It cannot forward writes to this leader.
+    /// The node cannot forward writes to this leader.
     LeaderUnreachable(NodeId),
-    /// It gets no log from this leader, or applies it too slowly.
+    /// The node receives no log entries from this leader, or applies them too slowly.
     Lagging(NodeId),
-    /// It leads, and its followers apply entries that it does not.
+    /// The node is the leader, but lags behind its followers in applying entries.
     Stalled,
-    /// The leader has not taken this process in yet.
+    /// The leader has not registered this process yet.
     Starting,
 }
 
@@ -71,10 +73,10 @@ impl fmt::Display for NotReady {
 }
 
 impl Vitals {
-    /// Whether the node can serve if it may be `lag_max_ms` behind the leader.
+    /// Checks readiness, tolerating up to `lag_max_ms` of replication lag.
     ///
     /// # Errors
-    /// The first reason why not.
+    /// Fails with the first reason that the node is not ready.
     pub fn readiness(&self, lag_max_ms: u64) -> Result<(), NotReady> {
         match self.leader {
             _ if self.certificate_invalid => Err(NotReady::Certificate),

@@ -1,4 +1,4 @@
-//! The state of a disaster recovery: the release freeze, and what the restore may have lost.
+//! Disaster recovery state: the release freeze, and the list of changes that the restore may have lost.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -8,27 +8,28 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
 
-/// The most entries that reports can add to a recovery.
+/// Maximum number of entries that reports can add to a recovery.
 pub const ENTRIES_MAX: usize = 20_000;
-/// The most containers in one report.
+/// Maximum number of containers in one report.
 pub const REPORT_MAX: usize = 1000;
-/// Stands for the note of a hold that a recovery has placed again. No record has it, so the hold needs no personal data store.
+/// A sentinel note digest for holds reinstated by a recovery. It refers to no record, so these holds do not depend on
+/// the personal data store.
 pub const HOLD_NOTE: Digest = Digest([0; 32]);
-/// The text of that note.
+/// The text displayed for `HOLD_NOTE`.
 pub const HOLD_NOTE_TEXT: &str = "placed again after a restore";
 
-/// What the former cluster knew and this one may lack.
+/// State of the former cluster that may be missing after the restore.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lost {
     /// A hold on a container or bill, or a seizure.
     Hold(StopKey),
-    /// A container awaited an officer.
+    /// A container that was waiting for an officer.
     Review(EquipmentId),
-    /// Whatever this terminal or its gateway has not reported yet.
+    /// A placeholder for anything that this terminal or its gateway has not reported yet.
     Gateway(TerminalId),
-    /// Another change, which a person has to repeat.
+    /// Any other change, which must be repeated manually.
     Change(String),
-    /// A suspended webhook, whose receiver knows neither of the restore nor of the freeze.
+    /// A suspended webhook, whose receiver has not been notified of the restore or the freeze.
     Webhook(WebhookName),
 }
 
@@ -37,7 +38,7 @@ canonical!(enum Lost {
 });
 
 impl Lost {
-    /// Customs' hold on a container.
+    /// Creates an item for a customs hold on a container.
     pub fn hold(equipment: EquipmentId) -> Self {
         Self::Hold(StopKey {
             target: StopTarget::Container(equipment),
@@ -45,7 +46,7 @@ impl Lost {
         })
     }
 
-    /// A change, with its description cut to the length that the log allows.
+    /// Creates a `Change`, truncating the description to the log's length limit.
     pub fn change(mut what: String) -> Self {
         while what.len() > TEXT_MAX {
             what.pop();
@@ -53,7 +54,7 @@ impl Lost {
         Self::Change(what)
     }
 
-    /// What a hold for it applies to; none if no hold can replace it.
+    /// Returns the container or bill to put on hold in place of the lost item, or `None` if a hold cannot replace it.
     pub fn target(&self) -> Option<StopTarget> {
         match self {
             Self::Hold(key) => Some(key.target.clone()),
@@ -63,18 +64,19 @@ impl Lost {
     }
 }
 
-/// One entry of the list of what may be lost.
+/// An entry in the list of possible losses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// What it is.
+    /// The item that may have been lost.
     pub lost: Lost,
-    /// Who reported it; none for the ledger's own entries.
+    /// The reporter, or `None` if the ledger added the entry.
     pub by: Option<Principal>,
 }
 
 canonical!(struct Entry { lost, by });
 
-/// The subject of an entry that the ledger adds and tracks itself, from cluster version 6. The entry holds only its description.
+/// The subject of a recovery entry that the ledger adds and tracks itself, since cluster version 6. The `Entry` stores
+/// only a description.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Check {
     /// This scanner's gateway may have scans that the cluster lacks.
@@ -86,7 +88,8 @@ pub enum Check {
         /// The container.
         equipment: EquipmentId,
     },
-    /// A container left after the backup. Accepting the entry ends its visit and cancels the reviews that it had to wait for.
+    /// A container left after the backup. Accepting the entry ends the visit and cancels the reviews that were blocking
+    /// its release.
     Exit {
         /// The visit.
         inspection: InspectionNo,
@@ -98,7 +101,7 @@ pub enum Check {
 canonical!(enum Check { 1 => Scanner(id), 2 => Verdict { inspection, equipment }, 3 => Exit { inspection, equipment } });
 
 impl Check {
-    /// The container, if it is about one.
+    /// Returns the affected container, if any.
     pub fn equipment(&self) -> Option<&EquipmentId> {
         match self {
             Self::Scanner(_) => None,
@@ -107,13 +110,13 @@ impl Check {
     }
 }
 
-/// The checks of a recovery, indexed by entry number in both directions.
+/// A recovery's checks, with lookups from entry number to check and back.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Checks {
     pub(crate) by_number: OrdMap<u16, Check>,
     pub(crate) numbers: OrdMap<Check, u16>,
     pub(crate) caught_up: OrdMap<DeviceId, Timestamp>,
-    /// The visits that the confirmation has yet to end. Empty between commands.
+    /// Visits still to be closed by the confirmation being applied. Empty between commands.
     pub(crate) settling: OrdSet<InspectionNo>,
 }
 
@@ -122,11 +125,11 @@ canonical!(struct Checks { by_number, numbers, caught_up } besides { settling })
 /// Whether an entry still needs attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EntryState {
-    /// It blocks the confirmation, unless both officers accept it.
+    /// The entry blocks confirmation unless both officers accept it.
     Open,
-    /// This cluster has stopped its container or bill too, or the gateway has reported.
+    /// This cluster has also stopped the container or bill, or the gateway has reported.
     Resolved,
-    /// Both officers accepted it as it was.
+    /// Both officers accepted the entry unresolved.
     Accepted,
 }
 
@@ -135,11 +138,11 @@ pub enum EntryState {
 pub struct Confirmation {
     /// The officer.
     pub by: Principal,
-    /// When.
+    /// The time of the confirmation.
     pub at: Timestamp,
-    /// What the officer checked.
+    /// The officer's description of the checks made.
     pub reason: String,
-    /// The numbers of the entries that were open, ascending.
+    /// The numbers of the open entries that the officer accepted, in ascending order.
     pub accepted: Vec<u16>,
 }
 
@@ -150,27 +153,27 @@ canonical!(struct Confirmation { by, at, reason, accepted });
 pub struct Recovery {
     /// The first log entry of the new cluster.
     pub since: EntryNo,
-    /// When the new cluster took over.
+    /// The time at which the new cluster took over.
     pub at: Timestamp,
     /// The time of the last entry that was restored.
     pub restored_until: Timestamp,
     /// The log entry that ended the freeze.
     pub ended: Option<EntryNo>,
-    /// Who has sent a report.
+    /// The principals that have sent a report.
     pub reporters: Vector<Principal>,
     /// Numbered from 1.
     pub(crate) entries: Vector<Entry>,
     /// The terminals whose report is complete.
     pub(crate) reported: Vector<TerminalId>,
-    /// The latest first one, which may have lapsed, and the second.
+    /// The most recent first confirmation, which may have lapsed, followed by the second confirmation.
     pub(crate) confirmations: Vector<Confirmation>,
-    /// The leading digits of this cluster's epochs: the minute of the restore.
+    /// The minute of the restore, used as the leading digits of this cluster's epochs.
     pub(crate) generation: u64,
-    /// None unless the freeze lasted into cluster version 6.
+    /// `None` unless the freeze was in effect at cluster version 6 or later.
     pub(crate) checks: Option<Checks>,
 }
 
 canonical!(struct Recovery { since, at, restored_until, ended, reporters, entries, reported, confirmations, generation } besides { checks });
 
-/// An epoch is its command number plus this many for each generation.
+/// An epoch equals `generation * EPOCHS_PER_GENERATION` plus the number of the command that created it.
 pub(crate) const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;

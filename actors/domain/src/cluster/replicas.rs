@@ -2,15 +2,15 @@
 
 use crate::base::id::LABEL_MAX;
 
-/// On so many nodes each reading is kept by default, if there are as many.
+/// Default number of replicas per raw reading, if the cluster has enough nodes.
 pub const COPIES: usize = 2;
-/// The most copies that a port can ask for.
+/// Maximum configurable number of replicas.
 pub const COPIES_MAX: usize = 9;
 
-/// Checks the name of a zone.
+/// Validates a zone name.
 ///
 /// # Errors
-/// What is expected of one.
+/// Fails with a description of the expected format if the name is invalid.
 pub fn check_zone(zone: &str) -> Result<(), String> {
     let known = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     match (1..=LABEL_MAX).contains(&zone.len()) && zone.chars().all(known) {

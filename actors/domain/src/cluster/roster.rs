@@ -1,31 +1,31 @@
-//! The roster: which node ids belong to the cluster, each bound to one data folder for good.
+//! The roster of the cluster's node ids, each permanently bound to one data directory.
 //!
-//! Raft must never meet a voter that has forgotten its votes. So a node id is granted once, to one incarnation of a data
-//! folder, and neither another folder nor a removed node ever gets it again.
+//! Raft is unsafe if a voter loses the record of its votes. Each node id is therefore granted once, to one incarnation
+//! of a data directory, and can never be reused by another directory or by a removed node.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Incarnation, NodeId};
 use crate::base::refusal::{Refusal, RefusalReason};
 
-/// The longest address of a node, bytes: a host name and a port.
+/// Maximum length of a node's `host:port` address, in bytes.
 pub const ADDRESS_MAX: usize = 261;
 
-/// What the cluster knows of a node id, whether its node is up or not.
+/// The roster entry for a node id, regardless of whether the node is up.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Enrolment {
-    /// The data folder that the id belongs to; none until its node has said so.
+    /// The data directory that owns the id, or `None` until the node has reported it.
     pub incarnation: Option<Incarnation>,
-    /// Where the node is reached, `host:port`.
+    /// The node's address, as `host:port`.
     pub address: String,
-    /// It gets no actors and gives away those it has.
+    /// The node receives no new actors, and its existing actors are moved away.
     pub drained: bool,
-    /// It has left for good.
+    /// The node was permanently removed from the cluster.
     pub removed: bool,
 }
 
 canonical!(struct Enrolment { incarnation, address, drained, removed });
 
-/// The refusal of a node that has left.
+/// Builds the refusal for a node that was removed from the cluster.
 pub fn has_left(node: NodeId) -> Refusal {
     Refusal::new(
         RefusalReason::NodeRemoved,
@@ -36,7 +36,7 @@ pub fn has_left(node: NodeId) -> Refusal {
     )
 }
 
-/// The refusal of a folder that comes under another's id.
+/// Builds the refusal for a node whose id belongs to another data directory.
 pub fn taken(node: NodeId) -> Refusal {
     Refusal::new(
         RefusalReason::NodeIdUsed,

@@ -3,10 +3,10 @@
 use crate::base::codec::canonical;
 use crate::base::id::NodeId;
 
-/// The longest cause, in bytes. With its remedy it fits the detail of an alarm.
+/// Chosen so that the cause and its remedy fit into an alarm's detail.
 const CAUSE_MAX: usize = 200;
 
-/// A store of a node. Each can be on a volume of its own.
+/// One of a node's stores. Each store can be on a separate volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum StoreKind {
     /// Names, notes, photos, watch lists and keys.
@@ -32,7 +32,7 @@ canonical!(enum StoreKind {
 });
 
 impl StoreKind {
-    /// Every store.
+    /// All stores.
     pub const ALL: [Self; 8] = [
         Self::Personal,
         Self::Search,
@@ -44,7 +44,7 @@ impl StoreKind {
         Self::AccessLog,
     ];
 
-    /// Its directory within the data directory. Alarms, metrics and the API use this name.
+    /// Returns the store's subdirectory of the data directory. Alarms, metrics and the API use this name.
     pub fn directory(self) -> &'static str {
         match self {
             Self::Personal => "personal",
@@ -58,7 +58,7 @@ impl StoreKind {
         }
     }
 
-    /// The store with this [directory](Self::directory).
+    /// Returns the store with this [directory](Self::directory).
     pub fn of_directory(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|store| store.directory() == name)
     }
@@ -102,14 +102,14 @@ impl StoreKind {
     }
 }
 
-/// What is wrong with a store, the worst first.
+/// The kinds of store fault, ordered from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoreCondition {
-    /// Stored data is corrupt or gone.
+    /// Stored data is corrupt or missing.
     Damaged,
-    /// Its volume is full, read-only or failing.
+    /// The store's volume is full, read-only or failing.
     Unwritable,
-    /// Its own volume is almost full.
+    /// The store is on a separate volume that is almost full.
     AlmostFull,
 }
 
@@ -118,14 +118,14 @@ pub enum StoreCondition {
 pub struct StoreFault {
     /// The store.
     pub store: StoreKind,
-    /// What is wrong with it.
+    /// The kind of fault.
     pub condition: StoreCondition,
     /// The error, without personal data.
     pub cause: String,
 }
 
 impl StoreFault {
-    /// A fault whose cause is cut to one line of 200 bytes.
+    /// Creates a fault, reducing `cause` to a single line of at most 200 bytes.
     pub fn new(store: StoreKind, condition: StoreCondition, cause: &str) -> Self {
         let fitting = cause
             .char_indices()
@@ -138,7 +138,7 @@ impl StoreFault {
         }
     }
 
-    /// Names node, store, cause and remedy.
+    /// Returns a message with the node, store, cause and remedy.
     pub fn describe(&self, node: NodeId) -> String {
         let (title, directory, cause) = (self.store.title(), self.store.directory(), &self.cause);
         let enlarge =
@@ -154,7 +154,7 @@ impl StoreFault {
         }
     }
 
-    /// Whether the node cannot screen names, so that another one should lead.
+    /// Returns whether the fault prevents name screening, in which case another node should become leader.
     pub fn impairs_screening(&self) -> bool {
         self.store == StoreKind::Personal && self.condition != StoreCondition::AlmostFull
     }

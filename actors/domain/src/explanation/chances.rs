@@ -1,18 +1,19 @@
-//! What a score is worth as probability of its own family, for people; decides nothing.
+//! Converts scores to per-family probabilities. These are for display only and affect no decision.
 //!
-//! The calibration table speaks of the highest score and of a threat of any family: that is what can be counted often
-//! enough. Scores are odds, so the families share that probability in proportion to the odds that their scores stand for.
+//! The calibration table maps the highest score to the probability of a threat of any family, because only that event
+//! is frequent enough to measure. Scores are log-odds, so this probability is split among the families in proportion to
+//! their odds.
 
 use crate::evidence::{ThreatFamily, Weights};
 use crate::policy::Policy;
 
-/// 10^(-n / 10) in millionths for n from 0 to 10: decibels to ratios.
+/// 10^(-n / 10) in parts per million, for n from 0 to 10 decibels.
 const RATIOS: [u64; 11] = [
     1_000_000, 794_328, 630_957, 501_187, 398_107, 316_228, 251_189, 199_526, 158_489, 125_893, 100_000,
 ];
 
-/// Probability of a family in millionths if it had this score. The calibration table covers only the built-in families, so
-/// the score of a custom one is taken as the odds that it stands for.
+/// Returns the probability of `family`, in parts per million, if its score were `score`. The calibration table covers
+/// only built-in families, so a custom family's score is converted directly from log-odds.
 pub(super) fn at(policy: &Policy, scores: &Weights, family: ThreatFamily, score: i32) -> u32 {
     if family.custom().is_none() {
         return of_family(policy, &scores.with(family, score), family);
@@ -22,18 +23,19 @@ pub(super) fn at(policy: &Policy, scores: &Weights, family: ThreatFamily, score:
     u32::try_from(whole * share / (whole + odds)).unwrap_or(0)
 }
 
-/// Probability of a family in millionths, given the scores of all families in milli-decibans.
+/// Returns the probability of `family` in parts per million, given all scores in milli-decibans.
 fn of_family(policy: &Policy, scores: &Weights, family: ThreatFamily) -> u32 {
     let highest = scores.0.into_iter().max().unwrap_or(0);
     let parts = scores.0.map(|score| ratio(i64::from(highest) - i64::from(score)));
     let all: u64 = parts.iter().sum();
     let own = ratio(i64::from(highest) - i64::from(scores.of(family)));
     let any = u64::from(policy.probability_ppm(highest));
-    // At least the highest is in the sum, so it is not 0.
+    // The total includes the highest score's odds, so it is never 0.
     u32::try_from(any * own / all.max(1)).unwrap_or(0)
 }
 
-/// 10^(-below / 10,000) in millionths: linear between whole decibels, which is off by less than 1 %.
+/// Returns 10^(-|millidecibels| / 10,000) in parts per million. Interpolates linearly between whole decibels, with an
+/// error below 1 %.
 fn ratio(below: i64) -> u64 {
     let below = below.unsigned_abs();
     let tens = u32::try_from(below / 10_000).unwrap_or(u32::MAX);
@@ -63,13 +65,13 @@ mod tests {
     fn families_share_the_probability_of_any_threat_by_their_odds() {
         let mut scores = Weights([-30_000; 6]).with(ThreatFamily::People, -10_000);
         let chances = |scores: &Weights| ThreatFamily::ALL.map(|family| of_family(&policy(), scores, family));
-        // Five families of a hundredth of the odds each: 1 / 1.05 and 0.01 / 1.05 of 0.2.
+        // The other five families each have a hundredth of the odds, so the shares of 0.2 are 1 / 1.05 and 0.01 / 1.05.
         let found = chances(&scores);
         assert_eq!(found[ThreatFamily::People.index()], 190_476);
         assert_eq!(found[ThreatFamily::Nuclear.index()], 1_904);
         let sum: u32 = found.iter().sum();
         assert!((199_990..=200_000).contains(&sum), "{sum}");
-        // Two alike have half each.
+        // Two families with the same top score get about half each.
         scores = scores.with(ThreatFamily::Weapons, -10_000);
         let found = chances(&scores);
         assert_eq!(

@@ -1,4 +1,4 @@
-//! The reason that decided a verdict, the source that contributed most to it, and what that source observed.
+//! Determines the main reason for a verdict, the source that contributed most to it, and that source's observation.
 
 use std::cmp::Reverse;
 
@@ -11,74 +11,78 @@ use crate::fusion::{Reason, Verdict};
 use crate::manifest::Manifest;
 use crate::screening::radiation_alarm::nuclides;
 
-/// The nuclides of stone, ceramics and fertiliser.
+/// Nuclides that occur naturally in stone, ceramics and fertiliser.
 const NATURAL: [&str; 3] = ["K-40", "Ra-226", "Th-232"];
-/// A source that doubles the odds may stand in for a stronger one that has only a score, in milli-decibans.
+/// The contribution that doubles the odds. A source with at least this much can be cited instead of a stronger source
+/// that has only a score.
 const NOTABLE: i32 = 3_000;
-/// The most key facts of a case.
 const KEY_FACTS: usize = 3;
 
-/// Why the evidence led to its tier. Holds and selections are not evidence, and are left out.
+/// Explains why the evidence led to the verdict's tier. Holds and selections are excluded because they are not
+/// evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
     /// The leading reason.
     pub reason: Reason,
-    /// The source behind it, if there is one.
+    /// The main source for `reason`, if any.
     pub decisive: Option<Decisive>,
     /// Other families whose scores lead to the same tier, worst first.
     pub also: Vec<ThreatFamily>,
     /// Identified nuclides that `decisive` does not name.
     pub nuclides: Vec<String>,
-    /// Up to three observations that speak against the container, `decisive` first.
+    /// Up to three observations that raise suspicion, starting with `decisive`.
     pub key_facts: Vec<Decisive>,
-    /// All required evidence that is missing. If `reason` is an unmet requirement, also what is inconclusive or too old.
+    /// All missing required evidence. If `reason` is an unmet requirement, inconclusive and stale evidence is included
+    /// too.
     pub unmet: Vec<Reason>,
-    /// The percentage of the load that X-rays did not penetrate, if that leaves no image conclusive.
+    /// The percentage of the load that X-rays did not penetrate. Set only if no image is conclusive.
     pub opaque_percent: Option<u32>,
 }
 
-/// The source with the largest contribution to a reason; if that is a bare score, a notable one that observed something.
-/// For undeclared goods, a notable fact about the whole load comes first.
+/// A source and its observation, cited in support of a reason.
+///
+/// The source with the largest contribution is cited, unless it has only a score and another source with a notable
+/// contribution has a concrete observation. For undeclared goods, notable facts about the whole load take precedence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decisive {
-    /// The device, or the modality where there is none.
+    /// The device id, or the modality's name if there is no device.
     pub source: String,
-    /// Its modality.
+    /// The source's modality.
     pub modality: Modality,
-    /// What it observed.
+    /// The observation.
     pub observed: Observed,
-    /// The finding that says so.
+    /// The finding from which the observation was derived.
     pub finding: Option<Finding>,
 }
 
-/// What a source observed, in terms that any language can word.
+/// A source's observation, in a structured form that can be localised.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Observed {
     /// A region of an image.
     Object(Place),
-    /// Kilograms above the declared mass; negative below it.
+    /// Measured minus declared mass, in kilograms.
     ExcessMass(i32),
     /// Nuclides, such as `Cs-137`.
     Nuclides(Vec<String>),
     /// Substances on a swab or in a resonance spectrum.
     Substances(Vec<String>),
-    /// What the meaning of a finding says.
+    /// An observation that the finding code's description covers.
     Finding(FindingCode),
     /// A score, without a finding that explains it.
     Score,
     /// A declared value that is unusual for the goods.
     UnitPrice {
-        /// For a kilogram of gross mass, as a decimal number.
+        /// The price per kilogram of gross mass, as a decimal number.
         per_kg: String,
         /// ISO 4217 code.
         currency: String,
     },
-    /// Examinations have made finds on this route or in these goods.
+    /// Past examinations found something on this route or in this kind of goods.
     PastFinds,
 }
 
 impl Cause {
-    /// `sums` are sorted worst first, and `views` are in the order of their terms.
+    /// `sums` must be sorted worst first, and `views` must be in the same order as each sum's terms.
     pub(super) fn of(verdict: &Verdict, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Self {
         let verdict = verdict.without_outstanding();
         let observations = |reason: &Reason| observations(reason, sums, views, manifest);
@@ -86,7 +90,8 @@ impl Cause {
         let mut causes: Vec<_> = of_tier
             .map(|one| (one, observations(one).into_iter().next().map(|(_, first)| first)))
             .collect();
-        // Radiation comes first: it decides how the container may be approached. Then the score furthest beyond its threshold.
+        // Radiation comes first because it determines how the container can be approached safely. Next is the score
+        // furthest above its threshold.
         causes.sort_by_key(|(reason, decisive)| {
             let radiates = decisive.as_ref().is_some_and(|one| one.modality == Modality::Radiation);
             let rank = sums.iter().position(|sum| Some(sum.family) == family_of(reason));
@@ -119,7 +124,7 @@ impl Cause {
         }
     }
 
-    /// The suspected family, if a score decided.
+    /// Returns the suspected family, if the leading reason is a score.
     pub fn family(&self) -> Option<ThreatFamily> {
         family_of(&self.reason)
     }
@@ -145,7 +150,7 @@ impl Decisive {
 }
 
 impl View {
-    /// The declared goods explain its gamma alarm, and it has no other.
+    /// Returns whether the declared goods explain the gamma alarm and there is no other radiation alarm.
     fn is_explained_by_goods(&self) -> bool {
         let has = |code| self.finding(code).is_some();
         let natural = |name: &String| NATURAL.contains(&name.as_str());
@@ -170,7 +175,7 @@ fn family_of(reason: &Reason) -> Option<ThreatFamily> {
     }
 }
 
-/// What each source behind a reason observed, with its contribution. The decisive one comes first.
+/// Returns the contribution and observation of each source that supports `reason`, with the decisive source first.
 fn observations(reason: &Reason, sums: &[Sum], views: &[View], manifest: Option<&Manifest>) -> Vec<(i32, Decisive)> {
     match reason {
         Reason::Score { family, .. } => {
@@ -213,7 +218,7 @@ fn observation(view: &View, family: ThreatFamily, manifest: Option<&Manifest>) -
     declared.unwrap_or_else(|| Decisive::of(view, ranked.min_by_key(|(rank, _)| *rank).map(|(_, one)| one)))
 }
 
-/// The decisive observation, then the other notable ones by contribution. Bare scores come last.
+/// Returns the decisive observation, then the other notable observations by contribution, with unexplained scores last.
 fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> Vec<Decisive> {
     others.retain(|(adds, _)| *adds >= NOTABLE);
     others.sort_by_key(|(adds, one)| (one.observed == Observed::Score, Reverse(*adds)));
@@ -229,7 +234,8 @@ fn key_facts(decisive: Option<&Decisive>, mut others: Vec<(i32, Decisive)>) -> V
     facts
 }
 
-/// How well a finding explains a suspicion, best at 0; none if it does not. Among equals the source's own order counts.
+/// Ranks how well a finding explains a suspicion of `family`: 0 is best, and `None` means not at all. Callers break
+/// ties by the source's order of findings.
 fn rank(finding: &Finding, family: ThreatFamily) -> Option<u8> {
     use FindingCode as F;
     let names = |family: ThreatFamily| finding.field == family.name();
@@ -277,7 +283,7 @@ fn observed(finding: &Finding, view: &View) -> Observed {
     particular.unwrap_or(Observed::Finding(finding.code))
 }
 
-/// The first mass in a detail minus the second: `measured 21400 kg, declared 18600 kg`.
+/// Parses a detail such as `measured 21400 kg, declared 18600 kg` and returns the first mass minus the second.
 fn excess_kg(detail: &str) -> Option<i32> {
     let mut masses = detail
         .split(" kg")
@@ -306,7 +312,8 @@ mod tests {
 
     const SPOT: &str = "0.13 x 0.13 m at 3.65 m from the front, 1.09 m below the roof";
 
-    /// The sentence for families at the Exam tier, worst first, to each of which every source adds as much as given.
+    /// Builds the headline for an `Exam` verdict on `families`, worst first. Each source adds its given contribution to
+    /// every family.
     fn sentence(families: &[ThreatFamily], sources: &[(Modality, i32, &[Finding])]) -> String {
         Headline::of_verdict(Tier::Exam, cause(families, sources, None)).sentence()
     }

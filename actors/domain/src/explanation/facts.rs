@@ -1,4 +1,5 @@
-//! What a declaration or an opaque image says, read from the details of their findings. These are part of the log format.
+//! Extracts facts about declarations and opaque images by parsing finding details. The wording of those details is part
+//! of the log format.
 
 use super::View;
 use super::decisive::Observed;
@@ -11,7 +12,8 @@ pub(super) fn is_image(modality: Modality) -> bool {
     matches!(modality, Modality::Radiography | Modality::RadiographyAbove)
 }
 
-/// The percentage of the load that the best image did not penetrate; none if any image is conclusive.
+/// Returns the percentage of the load that X-rays did not penetrate in the best image, or `None` if any image is
+/// conclusive.
 pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
     let images = views.iter().filter(|view| is_image(view.modality));
     let percent = |view: &View| -> Option<u32> {
@@ -26,8 +28,9 @@ pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
     images.filter_map(percent).min().filter(|_| is_unseen)
 }
 
-/// The largest factor that raised a model's score: `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`.
-/// The factors of a model that was trained on simulated data are no facts about this port.
+/// Derives a fact from the largest positive factor in a model's score detail, such as
+/// `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`. Models trained on simulated data are
+/// ignored, because their factors do not describe this port.
 pub(super) fn of_declaration(detail: &str, manifest: &Manifest) -> Option<Observed> {
     let (head, terms) = detail
         .split_once(" = ")

@@ -1,5 +1,5 @@
-//! The headline of a case: its current status, and why. The console, the queue, the command line and the printed record all
-//! take their reason from [`headline`].
+//! A case's headline: its current status and the reason for it. The console, the queue, the CLI and the printed record
+//! all get this reason from [`headline`].
 
 use super::decisive::Cause;
 use super::{Explanation, words};
@@ -14,19 +14,19 @@ use crate::selection::{Channel, Ground};
 /// The status of a case and the reason for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Headline {
-    /// Where the case stands now.
+    /// The case's current status.
     pub status: Status,
-    /// What the evidence says; none without a conclusion.
+    /// The cause derived from the evidence, or `None` if there is no verdict to show.
     pub cause: Option<Cause>,
-    /// What applies besides the evidence.
+    /// The main circumstance other than the evidence, such as a hold.
     pub control: Option<Control>,
     /// The kinds of grounds for a selection that is still due, such as `rule`; empty for [`Reader::Public`].
     pub grounds: Vec<&'static str>,
-    /// What its latest examination found; empty for [`Reader::Public`].
+    /// The finds of the latest examination; empty for [`Reader::Public`].
     pub finds: Vec<Find>,
 }
 
-/// Where a case stands, in an officer's terms.
+/// The status of a case as shown to officers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
     /// Announced, and not due yet.
@@ -55,13 +55,13 @@ pub enum Status {
     Withdrawn,
     /// Scanned on an observe-only lane, which neither releases nor holds.
     Observed,
-    /// Its visit was closed without a release.
+    /// The visit was closed without a release.
     Closed,
     /// Seized, and taken out of the port.
     Removed,
 }
 
-/// What applies to a case besides its evidence.
+/// A circumstance, other than the evidence, that explains a case's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Control {
     /// An officer placed a hold.
@@ -72,50 +72,50 @@ pub enum Control {
     DocumentCheck,
     /// The examination found something.
     Found,
-    /// Another container on its bill had a find.
+    /// Another container on the same bill of lading had a find.
     RelatedFind,
     /// The examination found nothing.
     NothingFound,
-    /// An officer ruled that it be examined.
+    /// An officer referred the container for examination.
     Referred,
-    /// Its documents and reports contradict each other.
+    /// The container's documents and reports contradict each other.
     GoodsChanged,
-    /// Whatever stopped it has ended, and a ruling is still needed.
+    /// The reason for stopping the container no longer applies, but a ruling is still needed.
     Ended,
-    /// It was released on its documents.
+    /// The container was released on its documents, without a scan.
     NotScanned,
-    /// A gate reported its exit although it was not released.
+    /// A gate reported that the container left without a release.
     LeftUnreleased,
-    /// Two officers reversed its seizure.
+    /// Two officers reversed the seizure.
     SeizureReversed,
-    /// A scanner saw it, and no document has named it.
+    /// The container was scanned, but appears in no document.
     Unannounced,
-    /// A scanner saw it, and its number is missing or misread.
+    /// The container was scanned, but its number is missing or misread.
     Unidentified,
-    /// The scan that it was judged by turned out to show another container.
+    /// The scan behind the assessment turned out to show another container.
     ScanDetached,
     /// A scan was suspicious until its record or the documents changed, and no officer has cleared it.
     ScanRevised,
-    /// An image analyst has still to read its scan.
+    /// The scan is waiting for an image analyst.
     AwaitsReading,
-    /// An image analyst found its scan suspicious.
+    /// An image analyst found the scan suspicious.
     ReadSuspicious,
-    /// An image analyst could not read its scan.
+    /// An image analyst could not read the scan.
     ReadUnreadable,
-    /// A person uploaded its scan, and no other officer has decided yet.
+    /// The scan was uploaded manually, and no officer other than the uploader has decided yet.
     ScanUploaded,
 }
 
-/// Who reads a headline.
+/// The audience of a headline, which determines how much is disclosed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reader {
-    /// May know grounds and examination results.
+    /// May see selection grounds and examination results.
     Customs,
-    /// Learns only the channel and the hold.
+    /// May see only the channel and any hold.
     Public,
 }
 
-/// The headline of a case. `explanation` is that of its conclusion; without it, the reason names no source.
+/// Builds a case's headline. Pass the `explanation` of its conclusion to have the reason cite a source.
 pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Reader) -> Headline {
     // A terminal system must not act on the proposal of an observe-only lane.
     let disclosed = reader == Reader::Customs || !case.rollout.observed;
@@ -151,7 +151,7 @@ pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Re
 }
 
 impl Headline {
-    /// The headline of a verdict by itself, before any officer has acted.
+    /// Builds the headline for a verdict alone, before any officer has acted.
     pub fn of_verdict(tier: Tier, cause: Cause) -> Self {
         let flagged = cause.reason != Reason::NothingAgainst;
         let (status, control) = match tier {
@@ -168,12 +168,12 @@ impl Headline {
         }
     }
 
-    /// The reason in English, without the status; empty if there is none yet.
+    /// Returns the reason in English, without the status. Empty if there is no reason yet.
     pub fn reason(&self) -> String {
         words::reason(self)
     }
 
-    /// Status and reason in English.
+    /// Returns the status and reason in English.
     pub fn sentence(&self) -> String {
         format!("{}. {}", words::status(self.status), self.reason())
             .trim_end()
@@ -185,11 +185,11 @@ fn last_ruling(case: &Inspection) -> Option<Ruling> {
     case.adjudications.last().map(|one| one.ruling)
 }
 
-/// A reversal is recorded as rulings to hold, which nothing else can add to a seizure.
+/// A reversal is recorded as `Hold` rulings after the seizure. No other action can add such rulings.
 fn is_reversed(case: &Inspection) -> bool {
     let last = case.adjudications.iter().rfind(|one| one.ruling != Ruling::Hold);
     let seizure = last.filter(|one| case.stage == Stage::Held && one.ruling == Ruling::Seize);
-    // The result of a later examination is the newer fact.
+    // The result of a later examination takes precedence.
     let mut records = case.targeting.examinations.iter();
     seizure.is_some_and(|seizure| !records.any(|one| one.correction.is_none() && one.at > seizure.at))
 }
@@ -257,7 +257,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         None if waits && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
             Control::ScanRevised
         }
-        // Others must not be able to tell an analyst's suspicion from the wait for one.
+        // Readers outside customs must not be able to distinguish an adverse image verdict from a pending review.
         None if waits && (read.is_some() || case.awaits_analyst()) => {
             return (is_customs && !flagged).then_some(Control::AwaitsReading);
         }

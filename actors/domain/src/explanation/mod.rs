@@ -1,5 +1,5 @@
-//! The explanation of a conclusion: the sum itself, what each source saw, what could not be seen, and what would have
-//! changed the tier.
+//! Explains a conclusion: the breakdown of each score, each source's findings, gaps in the evidence, and the changes
+//! that would lead to another tier.
 
 mod chances;
 mod decisive;
@@ -23,73 +23,75 @@ pub use headline::{Control, Headline, Reader, Status, headline};
 pub use place::{Appearance, Place};
 pub use words::{chance, threat};
 
-/// Why a conclusion is what it is.
+/// The explanation of a conclusion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Explanation {
     /// The verdict and its cause in English. For the current status of a case, see [`headline`].
     pub sentence: String,
-    /// The reason that decided, and the evidence behind it.
+    /// The deciding reason and its evidence.
     pub cause: Cause,
-    /// What each source saw, in the order of the terms of each sum.
+    /// Each source's observations, in the same order as the terms of each sum.
     pub views: Vec<View>,
-    /// The sum of each family, worst distance to a threshold first.
+    /// Each family's score breakdown, starting with the highest score relative to its review threshold.
     pub sums: Vec<Sum>,
-    /// What could not be seen, a sentence each.
+    /// One sentence for each source that was incomplete, inconclusive, or required but missing.
     pub unseen: Vec<String>,
-    /// What would have changed the tier, a sentence each.
+    /// One sentence for each change that would affect the tier.
     pub would_change: Vec<String>,
 }
 
-/// What one source saw.
+/// The observations of one source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct View {
-    /// Which source: the device, or the modality where there is none.
+    /// The device id, or the modality's name if there is no device.
     pub source: String,
-    /// Its modality.
+    /// The source's modality.
     pub modality: Modality,
-    /// How well it could see.
+    /// How well the source could see the load.
     pub ability: Ability,
-    /// What it found: first what is about the container, then what is about the data.
+    /// The source's findings, with those about the container before those about data quality.
     pub findings: Vec<Finding>,
 }
 
-/// The sum behind one family's score: prior and terms add up to the score exactly.
+/// The breakdown of one family's score. The prior and the terms add up to the score exactly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sum {
     /// The family.
     pub family: ThreatFamily,
-    /// First summand, milli-decibans.
+    /// The prior log-odds, in milli-decibans.
     pub prior: i32,
-    /// The others.
+    /// Each source's contribution.
     pub terms: Vec<Term>,
-    /// The sum, milli-decibans.
+    /// The total, in milli-decibans.
     pub score: i32,
-    /// Probability of this family by the policy's calibration, millionths; together they are that of any threat.
+    /// The family's calibrated probability, in parts per million. The built-in families' values add up to the
+    /// probability of any threat.
     pub probability_ppm: u32,
-    /// Where Review begins.
+    /// The review threshold, in milli-decibans.
     pub review: i32,
-    /// Where Exam begins.
+    /// The examination threshold, in milli-decibans.
     pub exam: i32,
-    /// What the probability would be where Review begins, millionths.
+    /// The probability at the review threshold, in parts per million.
     pub review_ppm: u32,
-    /// And where Exam begins.
+    /// The probability at the examination threshold, in parts per million.
     pub exam_ppm: u32,
 }
 
-/// What one source adds.
+/// One source's contribution to a score.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Term {
-    /// Which source: modality and device.
+    /// The device id, or the modality's name if there is no device.
     pub source: String,
-    /// Its modality.
+    /// The source's modality.
     pub modality: Modality,
-    /// How well it could see.
+    /// How well the source could see the load.
     pub ability: Ability,
-    /// What it adds, milli-decibans.
+    /// The contribution, in milli-decibans.
     pub adds: i32,
 }
 
-/// Explains the conclusion of an inspection under the policy it was judged by; none without a conclusion.
+/// Explains an inspection's leading scan, or else its conclusion, given the policy that produced it. Returns `None` if
+/// there is neither.
 pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> {
     if let Some(scan) = inspection.leading_scan() {
         return Some(explain_scan(policy, inspection, scan));
@@ -100,7 +102,7 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
     Some(explain_case(&policy, inspection, &evidence, &conclusion.verdict))
 }
 
-/// Explains the verdict on one scan, under the policy that gave it.
+/// Explains the verdict on one scan, given the policy that produced it.
 pub fn explain_scan(policy: &Policy, inspection: &Inspection, scan: &RecordedScan) -> Explanation {
     let unrequired = Policy {
         required: Vec::new(),
@@ -130,7 +132,7 @@ fn explain_case(policy: &Policy, case: &Inspection, evidence: &[&Evidence], verd
     )
 }
 
-/// Prices are quoted only from the manifest that `was_scored`, and not from a later amendment.
+/// Quotes prices from `manifest` only if `was_scored` is true, so that they never come from a later amendment.
 fn explain_with(
     policy: &Policy,
     manifest: &Manifest,
@@ -207,7 +209,7 @@ fn explain_with(
     }
 }
 
-/// Why a container is looked at again, and with what, in one sentence.
+/// Returns a sentence that gives the modality of a rescan and the reason for it.
 pub fn why_again(look: &SecondLook) -> String {
     let families = ThreatFamily::ALL.into_iter();
     let likeliest = families.max_by_key(|family| look.verdict.scores.of(*family));
@@ -223,7 +225,7 @@ pub fn why_again(look: &SecondLook) -> String {
     format!("Rescan with {}, because {why}.", look.with.describe())
 }
 
-/// A reason in words.
+/// Describes a reason in English.
 pub fn describe(reason: &Reason) -> String {
     match reason {
         Reason::Score {
@@ -325,20 +327,20 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
     }
 }
 
-/// Milli-decibans as decibans with three decimals, exactly.
+/// Formats milli-decibans as decibans with three decimals, without rounding.
 pub fn decibans(milli: i64) -> String {
     let sign = if milli < 0 { "-" } else { "" };
     let magnitude = milli.unsigned_abs();
     format!("{sign}{}.{:03}", magnitude / 1000, magnitude % 1000)
 }
 
-/// Whether prior and terms add up to the score.
+/// Returns whether the prior and the terms add up to the score.
 pub fn adds_up(sum: &Sum) -> bool {
     let total: i64 = i64::from(sum.prior) + sum.terms.iter().map(|term| i64::from(term.adds)).sum::<i64>();
     total == i64::from(sum.score)
 }
 
-/// Scores of all families, for a line of a report.
+/// Formats the scores of all families as one line of a report.
 #[deprecated(note = "unused; format each score with `decibans`")]
 pub fn score_line(scores: &Weights) -> String {
     ThreatFamily::ALL

@@ -1,11 +1,12 @@
-//! Places in X-ray images. A finding stores its place in its detail text, which is part of the log format.
+//! Parses the location of a region in an X-ray image. Findings store the location in their detail text, which is part
+//! of the log format.
 
-/// What a marked region looks like.
+/// The appearance of a marked region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Appearance {
     /// Much denser than goods, like metal or shielding.
     Dense,
-    /// The beam did not penetrate it.
+    /// Not penetrated by the beam.
     Opaque,
     /// Denser than its surroundings.
     Denser,
@@ -24,17 +25,17 @@ pub enum Appearance {
 /// A rectangle in an image of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Place {
-    /// What it looks like.
+    /// The region's appearance.
     pub appearance: Appearance,
-    /// From the front of the container to its left edge, millimetres.
+    /// Distance from the container's front to the region's left edge, in millimetres.
     pub from_front_mm: u32,
-    /// From the roof to its upper edge, or in a top view from the left wall, millimetres.
+    /// Distance from the roof (or from the left wall, in a top view) to the region's upper edge, in millimetres.
     pub below_roof_mm: u32,
-    /// Its extent along the container, millimetres.
+    /// Extent along the container, in millimetres.
     pub width_mm: u32,
-    /// Its other extent, millimetres.
+    /// Extent along the image's vertical axis, in millimetres.
     pub height_mm: u32,
-    /// Mass above that of its surroundings, kilograms; 0 if unknown.
+    /// Excess mass relative to the surroundings, in kilograms, or 0 if unknown.
     pub mass_kg: i32,
     /// The image is a top view.
     pub from_above: bool,
@@ -74,7 +75,7 @@ impl Place {
     }
 }
 
-/// Decimal metres as millimetres. A negative distance counts as 0.
+/// Parses a decimal number of metres into millimetres, clamping negative values to 0.
 fn millimetres(metres: &str) -> Option<u32> {
     let unsigned = metres.strip_prefix('-').unwrap_or(metres);
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
@@ -83,7 +84,7 @@ fn millimetres(metres: &str) -> Option<u32> {
     Some(if unsigned == metres { length } else { 0 })
 }
 
-/// The rectangle that follows a place: `(pixels 120,40 to 160,66)`.
+/// Parses the pixel rectangle after a location, such as `(pixels 120,40 to 160,66)`.
 fn pixels(text: &str) -> Option<[u32; 4]> {
     let (corners, _) = text.split_once("(pixels ")?.1.split_once(')')?;
     let (first, last) = corners.split_once(" to ")?;

@@ -1,4 +1,4 @@
-//! Explanations in plain customs English.
+//! Renders explanations as English text for customs officers.
 
 use super::decisive::{Cause, Decisive, Observed};
 use super::headline::{Control, Headline, Status};
@@ -11,16 +11,15 @@ use crate::fusion::Reason;
 use crate::id::SampleNo;
 use crate::reading::SCORE_INTERPRETER;
 
-/// Findings of one source that are put into words; the others are listed with the evidence.
+/// Limits the findings in a source's summary. The rest are listed with the evidence.
 const FINDINGS_SHOWN: usize = 3;
-/// Finds that a headline names.
+/// Limits the examination finds listed in a headline.
 const FINDS_SHOWN: usize = 3;
-/// Between two things that a source says.
 const PART: &str = "; ";
-/// What a source says that saw well and found nothing.
+/// The summary of a source with a clear view and no findings.
 const NOTHING_UNUSUAL: &str = "no findings";
 
-/// What people call what a family stands for.
+/// Returns the display name of a threat family.
 pub fn threat(family: ThreatFamily) -> &'static str {
     match family {
         ThreatFamily::Nuclear => "nuclear material",
@@ -29,14 +28,14 @@ pub fn threat(family: ThreatFamily) -> &'static str {
     }
 }
 
-/// The same as [`threat`], with the name of a custom family.
+/// Like [`threat`], but includes the name of a custom family.
 pub(super) fn family_name(family: ThreatFamily) -> String {
     family
         .custom()
         .map_or_else(|| threat(family).to_owned(), |name| format!("{name} threat"))
 }
 
-/// Millionths as odds that people can picture.
+/// Formats a probability in parts per million as a frequency, such as "about 1 in 6".
 pub fn chance(ppm: u32) -> String {
     match ppm {
         0 => "less than 1 in a million".to_owned(),
@@ -45,7 +44,7 @@ pub fn chance(ppm: u32) -> String {
     }
 }
 
-/// 12,345.
+/// Formats a number with thousands separators, such as `12,345`.
 fn grouped(number: u32) -> String {
     let digits = number.to_string();
     let mut out = String::new();
@@ -58,13 +57,13 @@ fn grouped(number: u32) -> String {
     out
 }
 
-/// What a source saw up to a sample.
+/// Collects a source's findings up to and including sample `at`.
 pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View {
-    // A load signature is for the similarity search, not for people.
+    // Load signatures serve only the similarity search and are not displayed.
     let known = evidence.findings.iter();
     let known = known.filter(|noted| noted.sample <= at && noted.finding.code != FindingCode::LoadSignature);
     let mut findings: Vec<Finding> = known.map(|noted| noted.finding.clone()).collect();
-    // An external algorithm reports its score as a finding itself.
+    // External algorithms already report their score as a finding, so only scoring sensors need one added.
     if let Some(score) = evidence.score.filter(|_| evidence.interpreter == SCORE_INTERPRETER) {
         findings.push(Finding::new(FindingCode::SensorScored, "score", score.to_string()));
     }
@@ -83,7 +82,7 @@ pub(super) fn view(evidence: &Evidence, ability: Ability, at: SampleNo) -> View 
 }
 
 impl View {
-    /// What it saw, in words.
+    /// Summarises the source's limitations and findings in English.
     pub fn says(&self) -> String {
         let shown = self.findings.iter().take(FINDINGS_SHOWN).map(said);
         let mut parts: Vec<String> = self.limits().map(str::to_owned).into_iter().chain(shown).collect();
@@ -101,7 +100,7 @@ impl View {
         self.findings.iter().find(|finding| finding.code == code)
     }
 
-    /// That it could not see, and why, as far as it knows.
+    /// Describes an incomplete or inconclusive view, with the cause if known. Returns `None` for a clear view.
     pub(super) fn unseen(&self) -> Option<String> {
         let limits = self.limits()?;
         let about_the_data = |finding: &&Finding| {
@@ -126,7 +125,7 @@ impl View {
     }
 }
 
-/// The device, or the modality where there is none.
+/// Returns the device id, or the modality's name if there is no device.
 pub(super) fn source_of(evidence: &Evidence) -> String {
     evidence
         .readings
@@ -163,7 +162,8 @@ pub(super) fn status(status: Status) -> &'static str {
     }
 }
 
-/// The sentences after the status. Evidence that disagrees with the status is labelled as the screening result.
+/// Returns the sentences that follow the status. Evidence that disagrees with the status is labelled as the screening
+/// result.
 pub(super) fn reason(headline: &Headline) -> String {
     let finds = (!headline.finds.is_empty()).then(|| finds(&headline.finds));
     let control = headline.control.filter(|one| *one != Control::Found || finds.is_none());
@@ -206,7 +206,7 @@ pub(super) fn reason(headline: &Headline) -> String {
     parts.join(" ")
 }
 
-/// Such as `Found: cocaine, 12.5 kg.`
+/// Formats finds as a sentence, such as `Found: cocaine, 12.5 kg.`
 fn finds(finds: &[Find]) -> String {
     let named = |find: &Find| match &find.quantity {
         Some(quantity) => {
@@ -265,7 +265,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
     }
 }
 
-/// A source's name without its article.
+/// Returns a source's name without the leading article.
 fn name(modality: Modality) -> String {
     match modality.custom() {
         Some(name) => name.to_string(),
@@ -274,13 +274,13 @@ fn name(modality: Modality) -> String {
 }
 
 impl Decisive {
-    /// The observation and its source in English, without a full stop.
+    /// Describes the observation and its source in English, without a full stop.
     pub fn sentence(&self) -> String {
         format!("{} ({})", observed(&self.observed), name(self.modality))
     }
 }
 
-/// What was seen, and then what was not.
+/// Describes the leading reason, followed by any gaps in the evidence.
 fn evidence(cause: &Cause) -> String {
     let opaque = cause
         .opaque_percent
@@ -327,7 +327,7 @@ fn seen(cause: &Cause) -> Option<String> {
     })
 }
 
-/// A family after the word "possible".
+/// Returns the phrase for a family that follows the word "possible".
 fn suspicion(family: ThreatFamily) -> String {
     match family {
         ThreatFamily::Nuclear => "nuclear or radioactive material".to_owned(),
@@ -365,7 +365,7 @@ fn observed(observed: &Observed) -> String {
     }
 }
 
-/// Sources whose contribution alone makes the difference between a score and what lies below a threshold.
+/// Returns the names of the sources whose removal alone would bring `score` below `threshold`.
 pub(super) fn decisive_sources(terms: &[Term], score: i32, threshold: i32) -> Vec<String> {
     let over = i64::from(score) - i64::from(threshold);
     let mut names: Vec<String> = terms

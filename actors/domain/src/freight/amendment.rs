@@ -3,16 +3,16 @@
 use crate::base::codec::canonical;
 use crate::base::id::{TerminalId, Timestamp};
 
-/// What may be announced otherwise as long as a container waits: only what is given changes.
+/// A partial update to a waiting container's announcement. Fields that are `None` stay unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Amendment {
-    /// Where.
+    /// The new terminal.
     pub terminal: Option<TerminalId>,
-    /// From when on it can be called up.
+    /// The earliest time at which the container can be called up.
     pub ready_at: Option<Timestamp>,
-    /// When it must leave.
+    /// The time by which the container must leave.
     pub due_at: Option<Timestamp>,
-    /// How urgent it is.
+    /// The new scheduling priority.
     pub priority: Option<u8>,
 }
 

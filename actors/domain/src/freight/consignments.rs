@@ -1,4 +1,4 @@
-//! The consignments in a container: which ones a change message replaces, and which documents describe the same load.
+//! Splits and merges documents by consignment, to apply change messages and to avoid counting the same load twice.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::BillNo;
 
-/// The bills that identify the consignments of a document. A master bill above house bills identifies none.
+/// Returns the bills that identify a document's consignments. A master bill is ignored if there are house bills.
 pub(crate) fn own_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     let routing = &document.routing;
     let of_goods = BTreeSet::from_iter(routing.details.goods_bills.iter().flatten());
@@ -25,7 +25,7 @@ pub(crate) fn has_house_bill(document: &Manifest) -> bool {
     document.routing.bills.iter().any(|bill| bill.house)
 }
 
-/// The bill of each goods item, where that is known.
+/// Returns the bill of each goods item, if known.
 pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
     let (stated, own) = (&document.routing.details.goods_bills, own_bills(document));
     match stated.len() == document.goods.len() {
@@ -34,8 +34,8 @@ pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
     }
 }
 
-/// What a document says about its other consignments than the named ones; none if it has no others. Parties, and goods whose
-/// consignment is unknown, stay.
+/// Returns `document` without the `named` consignments, or `None` if it has no others. Parties and goods of unknown
+/// consignment are retained.
 pub(crate) fn without(document: &Manifest, named: &BTreeSet<&BillNo>) -> Option<Manifest> {
     let spellings = BTreeSet::from_iter(named.iter().flat_map(|bill| bill.spellings()));
     let is_named = |bill: &BillNo| spellings.contains(bill) || bill.spellings().any(|one| named.contains(&one));
@@ -54,7 +54,8 @@ pub(crate) fn without(document: &Manifest, named: &BTreeSet<&BillNo>) -> Option<
     Some(rest)
 }
 
-/// One document with the consignments of both, under the reference of the new one. Nothing is cut to fit a limit.
+/// Merges the consignments of both documents under the reference of `new`. The result is not truncated to any size
+/// limit.
 pub(crate) fn joined(earlier: &PackedManifest, new: &PackedManifest) -> PackedManifest {
     let mut all = together(&[earlier.clone(), new.clone()]);
     all.document.clone_from(&new.document);
@@ -78,8 +79,8 @@ fn union<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Vec<T> {
     first.iter().chain(further).cloned().collect()
 }
 
-/// Everything that these declarations say, with each load weighed once: a master bill and its house bills describe the same goods,
-/// and so do the two legs of a transhipment.
+/// Merges declarations, counting the mass of each load once. A master bill and its house bills describe the same goods,
+/// as do the two legs of a transhipment.
 pub(crate) fn as_one_load(declarations: &[PackedManifest]) -> PackedManifest {
     let mut all = together(declarations);
     let view = |one: &PackedManifest| (DocumentKind::of(one), one.routing.is_outbound());

@@ -1,4 +1,4 @@
-//! Managing and testing webhooks.
+//! The gRPC service that manages and tests webhooks.
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::WebhookCommand;
@@ -19,14 +19,14 @@ use crate::access::PASSED_ON;
 use crate::personal::Kind;
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
-/// A listing waits this long for the leader, and then shows the committed state.
+/// If the leader does not respond in time, a listing falls back to the committed state.
 const LEADER_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
 
 fn invalid(field: InvalidField) -> Status {
     status::invalid(&field)
 }
 
-/// The error of a write whose read failed before anything was proposed.
+/// Converts a failed quorum read into the write's `NO_QUORUM` error. Nothing has been proposed at that point.
 fn no_quorum(read: Status) -> Status {
     let why = read.message().trim_start_matches("NO_QUORUM: ");
     status::not_applied("NO_QUORUM", why, AGAIN_AFTER)
@@ -63,7 +63,8 @@ impl Gateway {
         Ok(Some(encode_applied(&self.core.write(command, asked).await?)))
     }
 
-    /// The leader's listing, if another node leads and answers.
+    /// Forwards the listing to the leader. Returns `None` if no other node leads, the request was already forwarded, or
+    /// the call fails.
     async fn webhooks_of_leader(
         &self,
         request: pb::ListWebhooksRequest,

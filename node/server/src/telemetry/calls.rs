@@ -1,5 +1,5 @@
-//! How long calls take, by the semantic conventions of OpenTelemetry for RPC. A method that is not in the contract counts as `other`, so
-//! that nobody can make up labels.
+//! RPC latency histograms, following the OpenTelemetry semantic conventions. Methods outside the API are labelled
+//! `other`, so clients cannot create arbitrary label values.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -12,12 +12,12 @@ use tonic::codegen::http::Response;
 
 use super::metric::{Figure, Kind, Spread};
 
-/// As the conventions have them, seconds.
+/// The bucket bounds recommended by the conventions.
 const BOUNDS: &[f64] = &[
     0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1.0, 2.5, 5.0, 7.5, 10.0,
 ];
 
-/// Durations by method and status. Clones are the same.
+/// Call durations by method and status. Clones share state.
 #[derive(Debug, Clone, Default)]
 pub struct Durations(Arc<Mutex<BTreeMap<(&'static str, &'static str), Spread>>>);
 
@@ -28,7 +28,7 @@ impl Durations {
         of.add(seconds, None);
     }
 
-    /// All of them. A stream counts until it begins.
+    /// Returns all histograms as one metric. Streaming calls are timed until the stream starts.
     pub fn figure(&self) -> Figure {
         let help = "Call latency; for streams, the time until the stream started.";
         let figure = Figure::new("rpc_server_call_duration_seconds", Kind::Histogram, help).in_unit("seconds");
@@ -43,7 +43,7 @@ impl Durations {
     }
 }
 
-/// A call that is measured until its answer begins.
+/// A future that records the time until a call's response headers are ready.
 pub struct Timed<F> {
     answer: Pin<Box<F>>,
     method: &'static str,
@@ -52,7 +52,7 @@ pub struct Timed<F> {
 }
 
 impl<F> Timed<F> {
-    /// Measures from now on. `method`: its full name, if it is one of the contract.
+    /// Starts timing. `method` is the full method name, or `None` if the API has no such method.
     pub fn new(answer: F, method: Option<&'static str>, durations: Durations) -> Self {
         Self {
             answer: Box::pin(answer),
@@ -72,7 +72,7 @@ where
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let answer = std::task::ready!(self.answer.as_mut().poll(cx));
         if let Ok(response) = &answer {
-            // An answer that says nothing yet has its status at the end, and is one.
+            // Without a `grpc-status` header, the status follows in the trailers and the call counts as OK.
             let status = response
                 .headers()
                 .get("grpc-status")
@@ -84,7 +84,7 @@ where
     }
 }
 
-/// The word that the conventions want.
+/// Returns the status code's name as spelled in the semantic conventions.
 pub fn word(code: Code) -> &'static str {
     match code {
         Code::Ok => "OK",

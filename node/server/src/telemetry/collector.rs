@@ -1,4 +1,4 @@
-//! Queues and batches spans, log lines and metrics for export, and counts what is dropped.
+//! Queues and batches spans, log lines and metrics for export, and counts dropped items.
 
 use std::fmt;
 use std::sync::Arc;
@@ -20,33 +20,33 @@ use super::trace::Span;
 use crate::clock::WallClock;
 use crate::log_throttle::LogThrottle;
 
-/// Spans that wait, and as many lines.
+/// Applies separately to spans and to log lines.
 const QUEUE: usize = 8192;
-/// What is sent at once, and how long the first one waits for others.
+/// A batch with fewer items waits `BATCH_DELAY` for more before it is sent.
 const BATCH: usize = 512;
 const COLLECT: Duration = Duration::from_secs(1);
-/// How long a node that stops waits for the last exports.
+/// How long shutdown waits for the final exports.
 const FLUSH_WITHIN: Duration = Duration::from_secs(2);
-/// What goes wrong is told this often.
+/// Minimum interval between warnings about failed exports.
 const SAID_EVERY: Duration = Duration::from_secs(600);
 
-/// Where spans and log lines go. Clones are the same.
+/// A handle for sending spans and log lines to the telemetry collector. Clones share the queues.
 #[derive(Clone)]
 pub struct Collector {
-    /// None for a signal that is switched off.
+    /// `None` if the signal is disabled.
     steps: Option<mpsc::Sender<Span>>,
     lines: Option<mpsc::Sender<Said>>,
     shared: Shared,
     wall: WallClock,
 }
 
-/// What the exporting tasks have in common.
+/// State shared by the export tasks.
 #[derive(Clone)]
 struct Shared {
     dropped: Arc<AtomicU64>,
     said: LogThrottle,
     tasks: TaskTracker,
-    /// Has them send what is left at once, and end.
+    /// When cancelled, the tasks send all queued items immediately and exit.
     flushing: CancellationToken,
     stop: CancellationToken,
 }
@@ -58,10 +58,11 @@ impl fmt::Debug for Collector {
 }
 
 impl Collector {
-    /// Begins to send, until `stop` or [`flush`](Self::flush). `figures`: what they are now.
+    /// Starts the export tasks, which run until `stop` or [`flush`](Self::flush). `gather_metrics` returns the current
+    /// metrics.
     ///
     /// # Errors
-    /// None: a setting that cannot be used is logged as a warning.
+    /// Never fails: invalid settings are logged as warnings.
     pub fn start(
         section: &TelemetrySection,
         config: &NodeConfig,
@@ -102,18 +103,18 @@ impl Collector {
         })
     }
 
-    /// Real time, nanoseconds since 1970.
+    /// Returns the wall-clock time in nanoseconds since the Unix epoch.
     pub fn now(&self) -> u64 {
         (self.wall)() * 1_000_000
     }
 
-    /// Sends a step as soon as the collector takes it. Never waits.
+    /// Queues a span for export without blocking. Drops the span if the queue is full.
     pub fn send(&self, span: Span) {
         let full = self.steps.as_ref().is_some_and(|steps| steps.try_send(span).is_err());
         self.count_dropped(u64::from(full));
     }
 
-    /// The same with a line of the log.
+    /// Queues a log line for export without blocking. Drops the line if the queue is full.
     pub fn tell(&self, line: Line, trace: Option<[u8; 16]>) {
         let full = self
             .lines
@@ -122,7 +123,7 @@ impl Collector {
         self.count_dropped(u64::from(full));
     }
 
-    /// Steps and lines that nobody got.
+    /// Returns the number of dropped spans and log lines.
     pub fn dropped(&self) -> u64 {
         self.shared.dropped.load(Ordering::Relaxed)
     }
@@ -131,7 +132,7 @@ impl Collector {
         self.shared.dropped.fetch_add(count, Ordering::Relaxed);
     }
 
-    /// Sends what is left, for two seconds at most, and ends the export.
+    /// Sends the queued items, waiting at most two seconds, and stops exporting.
     pub async fn flush(&self) {
         self.shared.flushing.cancel();
         self.shared.tasks.close();
@@ -145,7 +146,7 @@ impl Shared {
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
     }
 
-    /// The next batch; none once everything is flushed.
+    /// Returns `None` once everything has been flushed.
     async fn next<T>(&self, waiting: &mut mpsc::Receiver<T>) -> Option<Vec<T>> {
         let mut batch = Vec::new();
         self.flushing
@@ -171,7 +172,7 @@ impl Shared {
             Ok(partial) if partial.rejected <= 0 => 0,
             Ok(partial) => {
                 self.warn(&format!(
-                    "it rejected {} items: {:.200}",
+                    "the collector rejected {} items: {:.200}",
                     partial.rejected, partial.error_message
                 ));
                 partial.rejected.unsigned_abs()

@@ -1,5 +1,5 @@
-//! Export settings from `[telemetry]` and the `OTEL_*` variables. Platforms set those for all their programs, so a value that cannot
-//! be used is a warning and never an error.
+//! Reads export settings from `[telemetry]` and the `OTEL_*` variables. Platforms set these variables for all their
+//! services, so an unusable value causes a warning, never an error.
 //!
 //! Source: OpenTelemetry specification, "Environment Variable Specification" and "OpenTelemetry Protocol Exporter".
 
@@ -12,7 +12,7 @@ use portcullis_config::TelemetrySection;
 use tonic::codegen::http::{HeaderMap, HeaderName, HeaderValue};
 use url::Url;
 
-/// Of released containers, so many in a hundred have a trace unless the configuration says otherwise.
+/// Default percentage of released containers that are traced.
 const RELEASES_PERCENT: u8 = 1;
 const GRPC_PORT: u16 = 4317;
 const HTTP_PORT: u16 = 4318;
@@ -52,7 +52,7 @@ impl Signal {
         format!("OTEL_{}_EXPORTER", self.name().to_ascii_uppercase())
     }
 
-    /// The variables of an exporter option: this signal's, then the general one.
+    /// Returns the variable names for an exporter option, with the signal-specific name before the general one.
     fn variables(self, option: &str) -> [String; 2] {
         [
             format!("OTEL_EXPORTER_OTLP_{}_{option}", self.name().to_ascii_uppercase()),
@@ -74,11 +74,12 @@ pub(super) struct Destination {
     pub(super) authorities: Option<PathBuf>,
     pub(super) headers: HeaderMap,
     pub(super) gzip: bool,
-    /// For one export with its retries.
+    /// Timeout for one export, including retries.
     pub(super) timeout: Duration,
 }
 
-/// The variables, and the warnings about those read so far. No warning quotes a header or a URL, which may hold secrets.
+/// The `OTEL_*` variables and the warnings collected while reading them. Warnings never quote headers or URLs, which
+/// may contain secrets.
 pub(super) struct Environment {
     variables: BTreeMap<String, String>,
     pub(super) warnings: BTreeSet<String>,
@@ -114,7 +115,7 @@ impl Environment {
             .find_map(|name| Some((name.clone(), self.variables.get(name)?.clone())))
     }
 
-    /// The first valid value of these variables, whatever its case.
+    /// Returns the first valid value among these variables, parsed case-insensitively.
     fn parsed<T>(&mut self, names: &[String], expected: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
         names.iter().find_map(|name| {
             let value = self.variables.get(name)?;
@@ -150,7 +151,7 @@ impl Environment {
         })
     }
 
-    /// None if the signal is switched off or has no usable endpoint.
+    /// Returns `None` if the signal is disabled or has no usable endpoint.
     pub(super) fn destination(&mut self, signal: Signal, section: &TelemetrySection) -> Option<Destination> {
         if !self.is_exported(signal) {
             return None;
@@ -166,7 +167,7 @@ impl Environment {
             value.parse::<u32>().ok()
         }) {
             None => 10_000,
-            // No limit: 49 days.
+            // Zero means no limit; `u32::MAX` milliseconds is 49 days.
             Some(0) => u32::MAX,
             Some(ms) => ms,
         };
@@ -239,7 +240,7 @@ impl Environment {
             (protocol, url.port()),
             (Protocol::Http, Some(GRPC_PORT)) | (Protocol::Grpc, Some(HTTP_PORT))
         ) {
-            self.warnings.insert(format!("{name}: the port does not fit the protocol; grpc usually has {GRPC_PORT}, and http/protobuf {HTTP_PORT}"));
+            self.warnings.insert(format!("{name}: the port does not match the protocol; grpc usually uses {GRPC_PORT}, and http/protobuf {HTTP_PORT}"));
         }
         if protocol == Protocol::Http && is_shared {
             let path = format!("{}{path}", url.path().trim_end_matches('/'));
@@ -279,7 +280,7 @@ impl Environment {
         headers
     }
 
-    /// Between two exports of metrics.
+    /// Returns the interval between metric exports.
     pub(super) fn metrics_interval(&mut self) -> Duration {
         let ms = self.parsed(&[INTERVAL.to_owned()], "milliseconds above 0", |value| {
             value.parse::<u32>().ok().filter(|ms| *ms > 0)
@@ -296,7 +297,8 @@ fn protocol_named(name: &str) -> Option<Protocol> {
     }
 }
 
-/// What holds with the environment: it can switch export on without a `[telemetry]` section, and off despite one.
+/// Returns the effective settings. The environment can enable export without a `[telemetry]` section, or disable it
+/// despite one.
 pub fn with_environment(section: Option<TelemetrySection>) -> Option<TelemetrySection> {
     Environment::of_process().section(section)
 }
@@ -305,7 +307,7 @@ pub fn with_environment(section: Option<TelemetrySection>) -> Option<TelemetrySe
 mod tests {
     use super::*;
 
-    /// The destination of logs, and the warnings. `~` abbreviates `OTEL_EXPORTER_OTLP_`.
+    /// Returns the log destination and the warnings. `~` abbreviates `OTEL_EXPORTER_OTLP_`.
     fn logs(variables: &str) -> (Option<Destination>, String) {
         let variables = format!("~ENDPOINT=http://c:1 {variables}").replace('~', "OTEL_EXPORTER_OTLP_");
         let pairs = variables.split(' ').filter_map(|pair| pair.split_once('='));

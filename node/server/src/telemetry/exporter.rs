@@ -21,16 +21,16 @@ use tonic_types::StatusExt as _;
 
 use super::environment::{Destination, Environment, Protocol, Signal};
 
-/// The first and the longest pause between attempts.
+/// Initial and maximum delay between attempts.
 const BACKOFF: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(5)];
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
 const PROTOBUF: &str = "application/x-protobuf";
 
-/// The export that the configuration and the environment ask for, as far as it is possible.
+/// The exporters that could be built from the configuration and the environment.
 pub struct Export {
     pub(super) exporters: BTreeMap<Signal, Exporter>,
     pub(super) metrics_interval: Duration,
-    /// The settings that cannot be used, and the effect of each.
+    /// Describes each unusable setting and its consequence.
     pub warnings: BTreeSet<String>,
 }
 
@@ -72,7 +72,7 @@ impl Export {
         }
     }
 
-    /// Sends an empty request for each exported signal. Returns the signal's name and its collector, with the reason of a failure.
+    /// Sends an empty request for each exported signal. Returns each signal's name, collector origin and result.
     pub async fn probe(&self, limit: Duration) -> Vec<(&'static str, String, Result<(), String>)> {
         let probes = self.exporters.values().map(|exporter| async move {
             let result = exporter.attempt((), Instant::now() + limit).await;
@@ -87,7 +87,7 @@ impl Export {
     }
 }
 
-/// The responses of all three signals have these field numbers.
+/// Decodes the export response of any signal, since all three use the same field numbers.
 #[derive(Clone, PartialEq, Message)]
 struct ExportResponse {
     #[prost(message, optional, tag = "1")]
@@ -105,7 +105,7 @@ pub(super) struct PartialSuccess {
 
 struct Failure {
     why: String,
-    /// The least delay before a retry; none if the failure is final.
+    /// Minimum delay before a retry, or `None` if the failure is permanent.
     retry_after: Option<Duration>,
 }
 
@@ -129,12 +129,12 @@ impl Failure {
     }
 
     fn of_status(status: Status) -> Self {
-        // Only a status that was made on this side has a source.
+        // Only locally generated statuses have a source error.
         if std::error::Error::source(&status).is_some() {
             return Self::of_connection(status);
         }
         if status.code() == Code::Unimplemented {
-            return Self::permanent("it has no gRPC service for this signal; enable that, or use http/protobuf");
+            return Self::permanent("the collector has no gRPC service for this signal; enable it, or use http/protobuf");
         }
         let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
         let retry_after = match status.code() {
@@ -180,7 +180,7 @@ impl Transport {
             url.host_str().unwrap_or_default().to_owned(),
             url.port_or_known_default().unwrap_or(443),
         );
-        // Encryption is ours, and tonic is not told of it.
+        // Our connector handles TLS, so tonic is given a plain HTTP URL.
         let endpoint = Endpoint::from_shared(format!("http://{host}:{port}"))?.connect_timeout(destination.timeout);
         let Some(web) = web.map(Web::speaking_http2) else {
             return Ok(Self::Grpc(endpoint.connect_lazy()));
@@ -298,7 +298,7 @@ mod tests {
 
     use super::*;
 
-    /// Exports to a server that gives these responses, one for each connection.
+    /// Exports to a mock server that returns these responses, one per connection.
     async fn export(responses: &'static [(&str, &str)]) -> Result<PartialSuccess, String> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let destination = Destination {

@@ -1,4 +1,4 @@
-//! What a line of the log says, read from an event of the library `tracing`.
+//! A structured log line, extracted from a `tracing` event.
 
 use std::fmt::Debug;
 
@@ -6,16 +6,16 @@ use portcullis_domain::id::InspectionNo;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level};
 
-/// A line of the log.
+/// A structured log line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// How urgent it is.
+    /// The severity.
     pub level: Level,
-    /// The module that says it.
+    /// The module that emitted the event.
     pub target: &'static str,
-    /// The sentence.
+    /// The message text.
     pub message: String,
-    /// What it is about.
+    /// The event's other fields, as name-value pairs.
     pub about: Vec<(&'static str, String)>,
 }
 
@@ -32,7 +32,7 @@ impl Line {
         line
     }
 
-    /// The inspection that it is about.
+    /// Parses the `inspection` field, if present.
     pub fn inspection(&self) -> Option<InspectionNo> {
         let (_, text) = self.about.iter().find(|(name, _)| *name == "inspection")?;
         let number = text.rsplit('-').next()?;

@@ -1,4 +1,4 @@
-//! What the process writes about itself: structured log lines on standard error, and the same for a collector.
+//! Logging setup: writes structured log lines to standard error and optionally exports them to a collector.
 
 use std::fmt;
 
@@ -18,27 +18,27 @@ use super::recent;
 use super::repeats::Repeats;
 use super::trace::Traces;
 
-/// Where lines go besides standard error. Of the process, as they are.
+/// The export destination for log lines. Process-wide, like the `tracing` subscriber.
 static SENT: ArcSwapOption<(Traces, Collector)> = ArcSwapOption::const_empty();
 
-/// Which lines are written, to be changed while the process runs.
+/// A handle for changing the log filter at runtime.
 #[derive(Debug)]
 pub struct Lines(reload::Handle<EnvFilter, Registry>);
 
 impl Lines {
-    /// Writes what another filter lets through from now on.
+    /// Replaces the log filter.
     ///
     /// # Errors
-    /// When the filter cannot be read.
+    /// Fails if the filter cannot be parsed.
     pub fn choose(&self, filter: &str) -> anyhow::Result<()> {
         Ok(self.0.reload(read(filter)?)?)
     }
 }
 
-/// Starts logging for a node. Standard output stays free for data.
+/// Initialises logging for a node. Standard output is reserved for data.
 ///
 /// # Errors
-/// When the filter cannot be read.
+/// Fails if the filter cannot be parsed.
 pub fn start(log: &LogSection) -> anyhow::Result<Lines> {
     let (filter, handle) = reload::Layer::new(read(&log.filter)?);
     let lines = tracing_subscriber::fmt::layer()
@@ -56,7 +56,7 @@ pub fn start(log: &LogSection) -> anyhow::Result<Lines> {
         }
     };
     let all = tracing_subscriber::registry().with(filter).with(lines);
-    // A second start in one process (tests) keeps the first.
+    // Tests initialise logging repeatedly in one process; the first subscriber wins.
     let _ = all.with(Sending::default()).try_init();
     Ok(Lines(handle))
 }
@@ -72,15 +72,15 @@ fn add_to_json(line: &mut String, name: &str, value: &str) {
     *line += &format!(",\"{name}\":\"{value}\"}}\n");
 }
 
-/// Sends lines to a collector, too, from now on.
+/// Starts exporting log lines to `collector`, in addition to standard error.
 pub(crate) fn send_to(traces: Traces, collector: Collector) {
     SENT.store(Some((traces, collector).into()));
 }
 
-/// Lines with what leads to their kin: the trace of the inspection that they are about, and how often the same was left out.
+/// An event formatter that suppresses repeated warnings and appends two fields: the inspection's `trace_id`, and the
+/// number of suppressed lines as `repeated`.
 struct Written<F> {
     format: F,
-    /// Adds a name and its value to the end of a line.
     add: fn(&mut String, &str, &str),
     repeats: Repeats,
 }
@@ -124,13 +124,13 @@ where
     }
 }
 
-/// Gives lines to the collector.
+/// Forwards log lines to the collector.
 #[derive(Default)]
 struct Sending(Repeats);
 
 impl<S: Subscriber> Layer<S> for Sending {
     fn on_event(&self, event: &Event<'_>, _context: Context<'_, S>) {
-        // Sending makes the libraries talk, and those lines would have to be sent as well.
+        // Libraries log while exporting, so exporting their lines would create a feedback loop.
         if !event.metadata().target().starts_with("portcullis") {
             return;
         }
@@ -146,7 +146,7 @@ impl<S: Subscriber> Layer<S> for Sending {
     }
 }
 
-/// The library of Raft says something about each message that does not arrive: it is heard only when it is asked for by name.
+/// Parses a log filter. `openraft` logs every undelivered message, so it is silenced unless the filter names it.
 fn read(filter: &str) -> anyhow::Result<EnvFilter> {
     let full = match filter.contains("openraft") {
         true => filter.to_owned(),
@@ -155,7 +155,7 @@ fn read(filter: &str) -> anyhow::Result<EnvFilter> {
     EnvFilter::try_new(&full).map_err(|error| anyhow::anyhow!("log.filter {filter:?} cannot be read: {error}"))
 }
 
-/// Starts logging for a command of the command line: warnings, or what `PORTCULLIS_LOG` says.
+/// Initialises logging for a CLI command, at the `warn` level unless `PORTCULLIS_LOG` sets a filter.
 pub fn start_quiet() {
     let filter = EnvFilter::try_from_env("PORTCULLIS_LOG").unwrap_or_else(|_| EnvFilter::new("warn"));
     let _ = tracing_subscriber::fmt()

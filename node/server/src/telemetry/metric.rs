@@ -21,13 +21,13 @@ pub enum Kind {
 /// A metric family.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Figure {
-    /// Its name without the prefix, and without `_total`.
+    /// The name, without the `_total` suffix of counters.
     pub name: &'static str,
-    /// Its type.
+    /// The metric type.
     pub kind: Kind,
-    /// `seconds`, `bytes` or empty; the name ends with it.
+    /// `seconds`, `bytes` or empty. The name must end with the unit.
     pub unit: &'static str,
-    /// Its help text.
+    /// The help text.
     pub help: &'static str,
     /// One data point for each label set.
     pub points: Vec<Point>,
@@ -36,7 +36,7 @@ pub struct Figure {
 /// A data point: a value and its labels.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Point {
-    /// Names and values.
+    /// Label names and values.
     pub labels: Vec<(&'static str, String)>,
     /// The value.
     pub value: Value,
@@ -63,7 +63,7 @@ pub struct Spread {
 }
 
 impl Spread {
-    /// An empty histogram. `bounds` must ascend.
+    /// Creates an empty histogram. `bounds` must be in ascending order.
     pub fn over(bounds: &'static [f64]) -> Self {
         Self {
             bounds,
@@ -73,7 +73,7 @@ impl Spread {
         }
     }
 
-    /// Records a value. `trace`: the trace id for its exemplar.
+    /// Records a value. If `trace_id` is given, the value becomes its bucket's exemplar.
     pub fn add(&mut self, value: f64, trace: Option<String>) {
         let bucket = self.bounds.partition_point(|bound| *bound < value);
         self.counts[bucket] += 1;
@@ -83,14 +83,14 @@ impl Spread {
         }
     }
 
-    /// The bounds, the count in each bucket, and the sum of all values.
+    /// Returns the bounds, the count in each bucket, and the sum of all values.
     pub fn parts(&self) -> (&'static [f64], &[u64], f64) {
         (self.bounds, &self.counts, self.sum)
     }
 }
 
 impl Figure {
-    /// A metric without a unit.
+    /// Creates a metric with no unit or data points.
     pub fn new(name: &'static str, kind: Kind, help: &'static str) -> Self {
         Self {
             name,
@@ -101,12 +101,12 @@ impl Figure {
         }
     }
 
-    /// A gauge.
+    /// Creates a gauge.
     pub fn gauge(name: &'static str, help: &'static str) -> Self {
         Self::new(name, Kind::Gauge, help)
     }
 
-    /// A counter.
+    /// Creates a counter.
     pub fn counter(name: &'static str, help: &'static str) -> Self {
         Self::new(name, Kind::Counter, help)
     }
@@ -119,7 +119,7 @@ impl Figure {
 
     /// Adds a value without labels.
     #[must_use]
-    #[expect(clippy::cast_precision_loss, reason = "beyond 2^53 nobody counts single ones")]
+    #[expect(clippy::cast_precision_loss, reason = "rounding above 2^53 is acceptable")]
     pub fn is(self, value: u64) -> Self {
         self.at(Vec::new(), value as f64)
     }

@@ -1,4 +1,5 @@
-//! OTLP requests. Spans and log lines go through the SDK's types; metrics do not, as it takes no aggregated histograms.
+//! Builds OTLP requests. Spans and log lines use the SDK's types. Metrics bypass the SDK, which does not accept
+//! pre-aggregated histograms.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -31,16 +32,16 @@ use super::trace::Span;
 
 const NAME: &str = "portcullis";
 
-/// A log line with when it was said, nanoseconds since 1970, and the trace that it belongs to.
+/// A log line, its timestamp in nanoseconds since the Unix epoch, and its trace id.
 pub(super) type Said = (Line, u64, Option<[u8; 16]>);
 
-/// A process of this cluster, as collectors name it.
+/// Encodes telemetry as OTLP requests whose resource attributes identify the cluster and node.
 #[derive(Debug, Clone)]
 pub(super) struct Process {
     /// The cluster's name.
     cluster: String,
     node: NodeId,
-    /// Makes log records, and sends none.
+    /// Used only to create log records, never to emit them.
     logger: SdkLogger,
 }
 
@@ -53,7 +54,8 @@ impl Process {
         }
     }
 
-    /// That of a node, by default this one. `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SERVICE_NAME` go over our own attributes.
+    /// Returns the resource of `node`, by default this node. `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SERVICE_NAME`
+    /// override the built-in attributes.
     fn resource(&self, node: Option<NodeId>) -> Resource {
         let resource = Resource::builder_empty()
             .with_service_name(NAME)
@@ -70,7 +72,7 @@ impl Process {
         }
     }
 
-    /// Each span goes under the node that did its step.
+    /// Encodes spans, grouped by the node that did the work.
     pub(super) fn spans(&self, spans: Vec<Span>) -> ExportTraceServiceRequest {
         let mut by_node: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for span in spans {
@@ -148,7 +150,7 @@ impl Process {
         record
     }
 
-    /// Figures as they are now. Times: nanoseconds since 1970.
+    /// Encodes the current metrics. Times are in nanoseconds since the Unix epoch.
     pub(super) fn metrics(&self, figures: Vec<Figure>, started: u64, now: u64) -> ExportMetricsServiceRequest {
         let metrics = figures.into_iter().filter(|figure| !figure.points.is_empty());
         let resource = self.resource(None);
@@ -224,7 +226,7 @@ fn metric(figure: Figure, started: u64, now: u64) -> Metric {
     let unit = match figure.unit {
         "seconds" => "s",
         "bytes" => "By",
-        // With the unit "1", a collector appends `_ratio` to the name that the alerts look for.
+        // With the unit "1", collectors would append `_ratio` to the name and break the alert rules.
         _ => "",
     };
     Metric {

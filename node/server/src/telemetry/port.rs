@@ -1,4 +1,5 @@
-//! What happens in the port, counted from the decision log since the process started. Every node counts the same: take the largest.
+//! Metrics on port operations, counted from the decision log since process start. Every node counts the same events, so
+//! aggregate across nodes with `max`.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +17,7 @@ use super::metric::{Figure, Kind, Spread};
 use super::trace::Traces;
 use crate::projection::{self, Projection};
 
-/// From seconds to days.
+/// From 15 seconds to 3 days.
 const BOUNDS: &[f64] = &[
     15.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 1_800.0, 3_600.0, 7_200.0, 14_400.0, 43_200.0, 86_400.0, 259_200.0,
 ];
@@ -24,7 +25,7 @@ const BOUNDS: &[f64] = &[
 const TIERS: [Tier; 3] = [Tier::Release, Tier::Review, Tier::Exam];
 const RULINGS: [Ruling; 3] = [Ruling::Release, Ruling::Hold, Ruling::Seize];
 
-/// When things happened to a container that is in the port.
+/// Timestamps and latest results for a container that is still in the port.
 #[derive(Debug, Clone, Copy)]
 struct Times {
     announced: Timestamp,
@@ -45,23 +46,24 @@ fn result(found: bool) -> &'static str {
     if found { "found" } else { "nothing_found" }
 }
 
-/// What was counted. Clones are the same.
+/// A projection of the decision log into port metrics. Clones share state.
 #[derive(Debug, Clone)]
 pub struct Port(Arc<Mutex<Counted>>);
 
 #[derive(Debug)]
 struct Counted {
-    /// Which inspections have a trace that can be shown beside a figure.
+    /// Determines which inspections have an exported trace that can serve as an exemplar.
     traces: Option<Traces>,
     events: BTreeMap<&'static str, u64>,
     conclusions: BTreeMap<&'static str, u64>,
-    /// By what the engine had concluded, and what a person ruled.
+    /// Keyed by the engine's tier and the officer's ruling.
     rulings: BTreeMap<(&'static str, &'static str), u64>,
     findings: BTreeMap<&'static str, u64>,
     selections: BTreeMap<&'static str, u64>,
     examinations: BTreeMap<&'static str, u64>,
     open: HashMap<InspectionNo, Times>,
-    /// The open ones. An examination can be recorded after the departure, so `open` cannot tell.
+    /// Open exercises. Absence from `open` does not identify an exercise, because an examination can be recorded after
+    /// departure.
     exercises: HashSet<InspectionNo>,
     wait: Spread,
     screening: Spread,
@@ -75,12 +77,12 @@ impl Projection for Port {
 }
 
 impl Port {
-    /// With nothing counted yet. `traces`: those that a collector gets.
+    /// Creates zeroed metrics. `traces` supplies exemplars if traces are exported.
     pub fn new(traces: Option<Traces>) -> Self {
         Self(Arc::new(Mutex::new(Counted {
             traces,
             events: BTreeMap::new(),
-            // From 0 on: of what begins with 1 nobody sees that it has grown.
+            // Start each series at 0, or Prometheus would miss the first increase to 1.
             conclusions: TIERS.into_iter().map(|tier| (tier.as_str(), 0)).collect(),
             rulings: TIERS
                 .into_iter()
@@ -97,7 +99,7 @@ impl Port {
         })))
     }
 
-    /// Counts until `stop`.
+    /// Follows the decision log from its current end until `stop` is cancelled.
     pub async fn follow(self, consensus: Consensus, stop: CancellationToken) {
         let from = consensus.peek(|ledger| {
             let open = ledger.inspections_from(InspectionNo(0));
@@ -124,7 +126,7 @@ impl Port {
         projection::project(self, &consensus, from, &stop).await;
     }
 
-    /// All that was counted.
+    /// Returns the current metrics.
     pub fn figures(&self) -> Vec<Figure> {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let by = |label: &'static str, counts: &BTreeMap<&'static str, u64>| {
@@ -188,7 +190,7 @@ impl Counted {
         let since = |from: Timestamp| leaf.at.millis_since(from) as f64 / 1000.0;
         *self.events.entry(leaf.event.kind()).or_default() += 1;
         match &leaf.event {
-            // No statistic counts exercises.
+            // Exercises are excluded from statistics.
             Event::Announced {
                 inspection, findings, ..
             } if is_exercise(findings) => {
@@ -258,7 +260,7 @@ impl Counted {
             Event::Assigned { inspection, .. } => {
                 let queued = self.open.get_mut(inspection).and_then(|times| times.queued.take());
                 if let Some(queued) = queued {
-                    // Nobody knows yet whether it will be released at once.
+                    // The tier is not known yet, so use only traces that are sampled even after an immediate release.
                     let trace = self.trace(*inspection, Tier::Release.as_str());
                     self.wait.add(since(queued), trace);
                 }
@@ -300,7 +302,7 @@ impl Counted {
                     self.turn.add(since(times.announced), trace);
                 }
             }
-            // The time of an unreported departure is unknown, so it is no turn time.
+            // An unreported departure has no known time, so no turn time is recorded.
             Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => {
                 self.exercises.remove(inspection);
                 self.open.remove(inspection);

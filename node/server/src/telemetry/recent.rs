@@ -1,18 +1,16 @@
-//! The last lines of the log, kept for whoever has to help from afar.
+//! A ring buffer of the most recent log lines, for remote support.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
-/// Lines that are kept, and how long each may be.
 const LINES: usize = 2_000;
 const LENGTH: usize = 1_000;
 
-/// How names of people begin.
 const PERSON: &str = "person/";
 
 static KEPT: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
-/// Keeps a line.
+/// Appends a line, evicting the oldest if the buffer is full.
 pub(super) fn keep(line: &str) {
     let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
     if kept.len() >= LINES {
@@ -21,13 +19,13 @@ pub(super) fn keep(line: &str) {
     kept.push_back(line.trim_end().chars().take(LENGTH).collect());
 }
 
-/// The last lines, oldest first, without names of people.
+/// Returns the buffered lines, oldest first, with people's names redacted.
 pub fn lines() -> Vec<String> {
     let kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner).clone();
     kept.iter().map(|line| without_people(line)).collect()
 }
 
-/// The text with `person/...` for each name of a person.
+/// Replaces each person's name in `text` with `person/...`.
 pub fn without_people(text: &str) -> String {
     let mut parts = text.split(PERSON);
     let mut told = parts.next().unwrap_or_default().to_owned();

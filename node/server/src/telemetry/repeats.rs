@@ -1,4 +1,4 @@
-//! A warning that comes again and again is one line now and then, with a count.
+//! Rate-limits identical warnings and errors, and counts the suppressed lines.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
@@ -10,17 +10,17 @@ use tracing::Level;
 
 use super::line::Line;
 
-/// The same warning is said once in this time.
+/// An identical line is logged at most once per interval.
 const EVERY: Duration = Duration::from_secs(60);
-/// Warnings that are remembered.
 const MAX: usize = 1_000;
 
-/// What was said lately.
+/// Maps a line's hash to the time it was last logged and the number of repeats suppressed since.
 #[derive(Debug, Default)]
 pub(super) struct Repeats(Mutex<HashMap<u64, (Instant, u64)>>);
 
 impl Repeats {
-    /// How often the same was left out since it was last said; `None` to leave it out once more.
+    /// Returns `None` if `line` should be suppressed, and otherwise the number of repeats suppressed since it was last
+    /// logged.
     pub(super) fn of(&self, line: &Line) -> Option<u64> {
         if line.level > Level::WARN {
             return Some(0);

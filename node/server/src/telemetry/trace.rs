@@ -1,5 +1,7 @@
-//! The trace of an inspection, made from its entries in the decision log. Its id follows from the inspection's number, so every node knows it,
-//! before and after any restart, and nothing has to be carried along on the way of a decision.
+//! Builds an inspection's trace from its entries in the decision log.
+//!
+//! The trace id is derived from the inspection number, so every node computes the same id, even after a restart, and no
+//! trace context has to be propagated along the decision path.
 
 mod results;
 mod scans;
@@ -13,70 +15,71 @@ use portcullis_domain::id::{ClusterId, Digest, EntryNo, Epoch, InspectionNo, Nod
 pub(super) use self::results::{is_stop, result_of};
 pub(super) use self::scans::Origins;
 
-/// 16 bytes that name a trace, and 8 that name a span in it.
+/// A 16-byte trace id and an 8-byte span id.
 pub type SpanId = ([u8; 16], [u8; 8]);
 
-/// A step that took some time.
+/// A timed operation within a trace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// Which it is.
+    /// The trace id and span id.
     pub id: SpanId,
-    /// The step that it is a part of.
+    /// The parent span's id, or `None` for a root span.
     pub parent: Option<[u8; 8]>,
-    /// What was done.
+    /// The operation name.
     pub name: &'static str,
-    /// Where, if that is known.
+    /// The node that did the work, if known.
     pub node: Option<NodeId>,
-    /// Real time, nanoseconds since 1970.
+    /// Wall-clock start time, in nanoseconds since the Unix epoch.
     pub begin: u64,
-    /// The same.
+    /// Wall-clock end time, in nanoseconds since the Unix epoch.
     pub end: u64,
-    /// What it was about.
+    /// The span's attributes.
     pub about: Vec<(&'static str, String)>,
-    /// Steps of other traces that belong to it.
+    /// Related spans in other traces.
     pub links: Vec<SpanId>,
-    /// Why it did not work.
+    /// The error description, if the operation failed.
     pub failed: Option<String>,
 }
 
-/// Which inspections have a trace, and when things happened.
+/// Derives trace ids, sampling decisions and spans for inspections.
 #[derive(Debug, Clone, Copy)]
 pub struct Traces {
-    /// The cluster.
+    /// The cluster id, which is hashed into every trace id.
     pub cluster: ClusterId,
-    /// The port's clock.
+    /// The port's clock, used to convert log time to wall-clock time.
     pub clock: PortClock,
-    /// Of released containers so many in a hundred.
+    /// Percentage of released containers that are traced.
     pub releases_percent: u8,
 }
 
-/// The nodes on which actors ran. An epoch belongs to one actor alone.
+/// Maps each placement epoch to the node that ran the actor. Epochs are unique across actors.
 pub type Homes = BTreeMap<Epoch, NodeId>;
 
 impl Traces {
-    /// The first step of an inspection's trace.
+    /// Returns the id of an inspection's root span.
     pub fn root(&self, no: InspectionNo) -> SpanId {
         let digest = self.digest(&[&no.0.to_be_bytes()]);
         (half(&digest), eighth(&digest))
     }
 
-    /// The trace's id as people and programs write it.
+    /// Returns an inspection's trace id in hexadecimal.
     pub fn id(&self, no: InspectionNo) -> String {
         self.root(no).0.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Whether an inspection has one: each that was not released at once, and few others. Every node says the same.
+    /// Returns whether an inspection is traced: always, unless it was `released` immediately, in which case
+    /// `releases_percent` applies. All nodes reach the same decision.
     pub fn keeps(&self, no: InspectionNo, released: bool) -> bool {
         let share = u32::from(self.root(no).0[0]) << 8 | u32::from(self.root(no).0[1]);
         !released || share * 100 < u32::from(self.releases_percent) << 16
     }
 
-    /// When the port's clock showed this.
+    /// Converts a time on the port's clock to wall-clock nanoseconds since the Unix epoch.
     pub fn nanos(&self, at: Timestamp) -> u64 {
         self.clock.real_nanos(at)
     }
 
-    /// A step of its own within an inspection's trace.
+    /// Creates a child of an inspection's root span. The caller sets its times.
     pub fn step(&self, no: InspectionNo, name: &'static str, entry: EntryNo) -> Span {
         let (trace, root) = self.root(no);
         let digest = self.digest(&[&no.0.to_be_bytes(), name.as_bytes(), &entry.0.to_be_bytes()]);
@@ -96,7 +99,7 @@ impl Traces {
         }
     }
 
-    /// A span that ends at a log entry, on the node of that entry's actor.
+    /// Creates a span that ends at a log entry, attributed to the node of that entry's actor.
     fn span_until(
         &self,
         no: InspectionNo,
@@ -114,7 +117,8 @@ impl Traces {
         span
     }
 
-    /// The spans of an inspection's documents, live passes and conclusions, then its root span, which ends with `course`.
+    /// Returns the spans for an inspection's documents, live passes and conclusions, followed by the root span, which
+    /// ends at the last of `entries`.
     pub fn screening(&self, no: InspectionNo, course: &[(EntryNo, Leaf)], homes: &Homes) -> Vec<Span> {
         let mut spans = Vec::new();
         let (mut announced, mut before, mut tier) = (None, None, None);
@@ -166,7 +170,7 @@ impl Traces {
                 ("portcullis.tier", tier.as_str().to_owned()),
                 ("portcullis.terminal", announcement.terminal.to_string()),
             ]);
-            // A scanner's invalid number could be a plate.
+            // Omit invalid container numbers, since the scanner may have read a licence plate.
             if announcement.equipment.findings().is_empty() {
                 root.about
                     .push(("portcullis.container", announcement.equipment.to_string()));
@@ -176,7 +180,8 @@ impl Traces {
         spans
     }
 
-    /// From the leader's stamp under a conclusion until a node had it, which was at `seen` of real time.
+    /// Creates the replication span of a conclusion, from the leader's timestamp `at` until `node` received the entry
+    /// at wall-clock time `received_ns`.
     pub fn commit(&self, no: InspectionNo, entry: EntryNo, at: Timestamp, node: NodeId, seen: u64) -> Span {
         let mut span = self.step(no, "commit", entry);
         let digest = self.digest(&[b"commit", &entry.0.to_be_bytes(), &node.0.to_be_bytes()]);
@@ -186,7 +191,8 @@ impl Traces {
         span
     }
 
-    /// What a person decided, or the departure: a trace of its own, because of the long wait before it, with a link to the screening.
+    /// Creates a span for a ruling, departure or visit closure. These follow a long wait, so each gets a separate trace
+    /// that links to the screening trace.
     pub fn later(&self, no: InspectionNo, entry: EntryNo, leaf: &Leaf) -> Option<Span> {
         let (name, about) = match &leaf.event {
             Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } => {
@@ -210,7 +216,7 @@ impl Traces {
     }
 }
 
-/// The trace of a caller and its step, by the header `traceparent` of W3C; `None` if it has none that is kept.
+/// Parses a W3C `traceparent` header. Returns `None` if the header is invalid or the trace is not sampled.
 pub fn caller(traceparent: &str) -> Option<SpanId> {
     let mut parts = traceparent.split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);

@@ -1,5 +1,7 @@
-//! Trace export: follows the decision log and exports the spans of each result that an actor of this node recorded. The leader
-//! exports all other results, and decisions by people. Every node adds a span for when it received a conclusion.
+//! Follows the decision log and exports traces.
+//!
+//! Each node exports the spans of the results recorded by its own actors. The leader exports all other results, and
+//! decisions made by people. Every node also adds a span that shows when it received a conclusion.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,10 +18,10 @@ use super::trace::{Homes, Origins, Traces, is_stop, result_of};
 use crate::closed::{self, CourseError};
 use crate::projection::{self, Projection};
 
-/// The number of remembered actor placements at which past ones are dropped.
+/// Past placements are evicted when the map reaches this size.
 const PLACEMENTS_MAX: usize = 10_000;
 
-/// Exports traces until `stop`.
+/// Exports traces until `stop` is cancelled.
 pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, stop: CancellationToken) {
     let (placements, from) = consensus.peek(|ledger| {
         let placements: Homes = ledger
@@ -95,7 +97,7 @@ impl Projection for TraceExport {
             Actor::Placed { epoch, .. } => placements.get(epoch) == Some(&me),
             _ => consensus.leads(),
         };
-        // Spares most routine releases the reading of their entries.
+        // A cheap check that avoids reading the log for most routine releases.
         let may_have_trace = || {
             is_stop(&leaf.event)
                 || consensus.peek(|ledger| {
@@ -131,7 +133,7 @@ impl TraceExport {
         Ok(())
     }
 
-    /// The entries about an inspection, up to and including `last`.
+    /// Reads an inspection's log entries up to and including `last`.
     async fn course(&self, no: InspectionNo, last: EntryNo) -> Result<Vec<(EntryNo, Leaf)>, CourseError> {
         let entries = closed::course(&self.consensus, no).await?.into_iter();
         Ok(entries
@@ -140,7 +142,7 @@ impl TraceExport {
             .collect())
     }
 
-    /// Finds the receipt of each record that a lane or an officer has joined to this inspection.
+    /// Finds the original receipt of each scan record that a lane or an officer joined to this inspection.
     async fn origins(&self, no: InspectionNo, course: &[(EntryNo, Leaf)]) -> Result<Origins, CourseError> {
         let (mut origins, mut known) = (Origins::new(), BTreeSet::new());
         for (entry, leaf) in course {
@@ -153,7 +155,8 @@ impl TraceExport {
             let mut sources = self
                 .consensus
                 .peek(|ledger| BTreeSet::from_iter(ledger.inspections_with_scan(scan.id)));
-            // After an officer's assignment, only the number that the scanner read leads to the first inspection.
+            // Once an officer has reassigned a record, its original inspection can be found only by the container
+            // number that the scanner read.
             let named = self
                 .consensus
                 .last_inspection_of_container(&scan.named, u64::MAX)

@@ -17,21 +17,23 @@ pub(super) const CONTENT_TYPE: &str = "application/cloudevents+json; charset=utf
 /// One CloudEvent.
 #[derive(Debug, Clone)]
 pub(super) struct Message {
-    /// Both its `id` and the header `webhook-id`.
+    /// Used as both the CloudEvent `id` and the `webhook-id` header.
     pub(super) id: String,
     pub(super) body: Bytes,
 }
 
 impl Message {
-    /// A log entry. Its id is the same from every leader, after a replay and after a restore. A `superseded` release loses its
-    /// `mayLeave`, so that even a receiver that ignores the attribute does not act on it.
+    /// Builds the message for a log entry. The id is stable across leader changes, replays and restores.
+    ///
+    /// A `superseded` release omits `mayLeave`, so that even a receiver that ignores the attribute does not act on the
+    /// release.
     pub(super) fn event(origin: Origin, mut event: pb::Event, superseded: bool) -> Result<Self, JsonError> {
         event.may_leave = event.may_leave.filter(|_| !superseded);
         let id = format!("{}-{}", origin.cluster, event.entry);
         let kind = format!("portcullis.event.{}", event.kind);
         let data = portcullis_connect::event_json(&event)?;
         let mut envelope = envelope(origin.cluster, &id, &kind, Timestamp(event.at_ms), data);
-        // Compared as text. Entry numbers go back after a restore, and its time does not.
+        // Sequences are compared as text. Entry numbers can decrease after a restore, so the restore time comes first.
         envelope["sequence"] = json!(format!("{:013}-{:020}", origin.since.0, event.entry));
         if !event.equipment_id.is_empty() {
             envelope["subject"] = json!(event.equipment_id);
@@ -43,7 +45,7 @@ impl Message {
         Ok(Self { id, body })
     }
 
-    /// An event that is in no log.
+    /// Builds a test event, which has no log entry.
     pub(super) fn test(cluster: ClusterId, name: &WebhookName, at: Timestamp, nonce: u128) -> Self {
         let id = format!("test-{nonce:032x}");
         let data = json!({ "webhook": name.as_str() });
@@ -53,7 +55,8 @@ impl Message {
         Self { id, body }
     }
 
-    /// The header `webhook-signature` of an attempt at `timestamp`, Unix seconds: one signature for each secret.
+    /// Returns the `webhook-signature` header, with one signature per secret. `timestamp` is the attempt's time in Unix
+    /// seconds.
     pub(super) fn signatures(&self, secrets: &[Secret], timestamp: u64) -> String {
         let sign = |secret: &Secret| {
             let mut mac = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, &secret.0));

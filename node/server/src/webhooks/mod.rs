@@ -31,43 +31,44 @@ use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
 use crate::telemetry::metric::Figure;
 
-/// Webhook delivery on one node. Clones share it.
+/// A handle to this node's webhook delivery. Clones share state.
 #[derive(Clone)]
 pub(crate) struct Webhooks(Arc<Shared>);
 
 struct Shared {
     cluster: ClusterId,
     settings: WebhooksSection,
-    /// The node has a certificate, so roles are enforced.
+    /// True if the node has a TLS certificate.
     authenticates: bool,
     consensus: Consensus,
     personal: PersonalData,
     port_time: PortTime,
-    /// Empty unless this node leads.
+    /// Empty unless this node is the leader.
     runs: Mutex<BTreeMap<WebhookName, Run>>,
 }
 
-/// How the leader's worker for one webhook is doing.
+/// The delivery progress of one webhook's worker on the leader.
 #[derive(Debug, Clone)]
 pub(crate) struct Run {
     /// The webhook's `run` when the worker started.
     pub(crate) id: EntryNo,
     /// The first entry that is neither delivered nor filtered out.
     pub(crate) next: u64,
-    /// Since when the event at `next` is being attempted, and why the last attempt failed.
+    /// While the event at `next` is failing: the time of the first attempt, and the latest error.
     pub(crate) failing: Option<(Instant, String)>,
     /// The entry after the last event that was delivered.
     delivered_until: u64,
-    /// It has delivered an event or reached the end of the log, so an alarm of an earlier leader is over.
+    /// Set once the worker has delivered an event or reached the end of the log, so an alarm raised by an earlier
+    /// leader can be cleared.
     recovered: bool,
-    /// The receiver has answered 410.
+    /// The receiver responded with 410 Gone.
     gone: bool,
     successes: u64,
     failures: u64,
 }
 
 impl Webhooks {
-    /// Starts the task that delivers whenever this node leads.
+    /// Spawns the task that delivers events while this node is the leader.
     pub(crate) fn start(
         cluster: ClusterId,
         config: &NodeConfig,
@@ -101,12 +102,12 @@ impl Webhooks {
         self.0.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The current run of a webhook, if it is on this node.
+    /// Returns a webhook's current run, if its worker is on this node.
     pub(crate) fn run_of(&self, name: &WebhookName, webhook: &Webhook) -> Option<Run> {
         self.runs().get(name).filter(|run| run.id == webhook.run).cloned()
     }
 
-    /// How much a subscriber may know, exactly as if it called `Watch`; or why it may know nothing.
+    /// Returns the subscriber's read permissions, exactly as for a `Watch` call, or the reason that access is denied.
     pub(crate) fn reader(&self, ledger: &Ledger, subscriber: Option<&Name>) -> Result<Reader, String> {
         let Some(name) = subscriber else {
             let why =
@@ -159,7 +160,7 @@ impl Webhooks {
         }
     }
 
-    /// The metrics; only the leader has values.
+    /// Returns the webhook metrics, which have values only on the leader.
     pub(crate) fn figures(&self) -> [Figure; 3] {
         let log_size = *self.0.consensus.changes().borrow();
         let help = "Log entries that a webhook has yet to deliver or filter out.";

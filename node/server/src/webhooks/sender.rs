@@ -1,4 +1,4 @@
-//! One attempt to deliver a message: the allow list, the secrets, and the HTTP request.
+//! Makes one delivery attempt: checks the allow list, loads the secrets and sends the HTTP request.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -18,18 +18,19 @@ use url::Url;
 use super::Webhooks;
 use super::message::{self, Message};
 
-/// The longest `Retry-After` that is honoured: holds wait behind it.
+/// Caps `Retry-After`, because later events, including holds, are queued behind the retry.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
 /// A response body is read within these limits, only so that the connection can be reused.
 const DRAIN_BYTES: usize = 64 << 10;
 const DRAIN_WITHIN: Duration = Duration::from_millis(250);
-/// Shorter than the keep-alive timeout of common servers, which would otherwise close a connection under a request.
+/// Shorter than the keep-alive timeout of common servers, which could otherwise close a connection just as it is
+/// reused.
 const IDLE_MAX: Duration = Duration::from_secs(2);
 
-/// An attempt that failed.
+/// A failed delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Failure {
-    /// For the operator. It has nothing that the receiver wrote, as it may reach the log.
+    /// Shown to operators. Never includes text from the receiver, because it may reach the decision log.
     pub(super) why: String,
     pub(super) status: Option<u16>,
     pub(super) retry_after: Option<Duration>,
@@ -61,7 +62,7 @@ impl Sender {
         }
     }
 
-    /// Returns the receiver's 2xx status.
+    /// Sends `message` once and returns the receiver's 2xx status.
     pub(super) async fn send(
         &mut self,
         webhook: &Webhook,
@@ -74,10 +75,10 @@ impl Sender {
             Some(client) => client,
             None => block_in_place(|| client(&self.node.0.settings, &url))?,
         };
-        // Receivers compare the timestamp with their own clock, so it is never the port's.
+        // Receivers compare the timestamp with their own clock, so use wall-clock time, not the port's clock.
         let now_ms = self.node.0.port_time.unix_ms();
         let status = post(&client, url, message, &secrets, now_ms, timeout).await?;
-        // After a failure the next attempt starts afresh, and reads the CA file again.
+        // Reuse the client only on success, so that a retry reconnects and reloads the CA file.
         self.client = Some(client);
         Ok(status)
     }
@@ -88,7 +89,7 @@ impl Sender {
             .retain(|id, _| *id == webhook.secret || Some(*id) == previous);
         let mut secrets = vec![self.secret(webhook.secret).await?];
         if let Some(previous) = previous {
-            // The rotation may be the remedy for its loss.
+            // Tolerate a missing previous secret: losing it may be the reason for the rotation.
             secrets.extend(self.secret(previous).await.ok());
         }
         Ok(secrets)
@@ -107,7 +108,7 @@ impl Sender {
     }
 }
 
-/// A client that connects only to the URL that it is given: it follows no redirect, and ignores the environment's proxies.
+/// Builds a client that connects only to the given URL: it ignores redirects and proxy environment variables.
 fn client(settings: &WebhooksSection, url: &Url) -> Result<Client, String> {
     let builder = Client::builder()
         .no_proxy()
@@ -123,7 +124,7 @@ fn client(settings: &WebhooksSection, url: &Url) -> Result<Client, String> {
                     .config(),
             )
         }
-        // Needs no trust store, which a container may lack.
+        // Plain HTTP must work in container images without a trust store.
         _ => builder.tls_certs_only([]),
     };
     builder.build().map_err(|error| cause(&error))
@@ -194,7 +195,7 @@ fn cause(error: &reqwest::Error) -> String {
         .collect()
 }
 
-/// The header is a number of seconds, or a date.
+/// Parses a `Retry-After` header, which is either a number of seconds or a date.
 fn retry_after(header: &str, now_ms: u64) -> Option<Duration> {
     let wait = match header.trim().parse() {
         Ok(seconds) => Duration::from_secs(seconds),

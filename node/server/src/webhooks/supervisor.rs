@@ -1,4 +1,5 @@
-//! On the leader: keeps one worker for each webhook, commits their cursors, and raises and clears their alarms.
+//! The webhook supervisor on the leader. Runs one worker per webhook, commits their cursors, and raises and clears
+//! their alarms.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,12 +17,12 @@ use super::{Run, Webhooks};
 use crate::actor_ports::unstamped;
 
 const POLL: Duration = Duration::from_millis(250);
-/// Cursors are committed at most this often. A new leader repeats the deliveries since then.
+/// Minimum interval between cursor commits. A new leader repeats the deliveries made since the last commit.
 const COMMIT_EVERY: Duration = Duration::from_secs(5);
-/// A cursor that has only passed filtered entries is committed once it is this far ahead.
+/// A cursor that has only skipped filtered entries is committed once it is this far ahead.
 const UNCOMMITTED_MAX: u64 = 10_000;
 
-/// Runs for one term. Dropping it stops the workers.
+/// Runs for one leadership term. Dropping the future stops the workers.
 pub(super) async fn lead(node: &Webhooks) {
     let consensus = &node.0.consensus;
     let mut workers: BTreeMap<WebhookName, AbortOnDropHandle<()>> = BTreeMap::new();
@@ -56,7 +57,7 @@ pub(super) async fn lead(node: &Webhooks) {
             commands
         };
         if !commands.is_empty() {
-            // The next round proposes again whatever was not applied.
+            // Commands that are not applied are proposed again in the next round.
             let command = |command| unstamped(CommandBody::Cluster(command), String::new());
             consensus.propose(commands.into_iter().map(command).collect()).await;
         }
@@ -75,7 +76,7 @@ fn reconcile(
         if webhook.is_none() && ledger.alarms().stands(&alarm) {
             commands.push(ClusterCommand::ClearAlarm { alarm });
         }
-        // One that has panicked starts again at the committed cursor.
+        // A worker that panicked is restarted from the committed cursor.
         let works = run.gone || workers.get(name).is_some_and(|worker| !worker.is_finished());
         works && webhook.is_some_and(|webhook| webhook.run == run.id && webhook.suspended.is_none())
     });
@@ -105,7 +106,7 @@ impl Run {
     }
 }
 
-/// The entry of a commit is itself filtered out, so an idle port commits nothing.
+/// A cursor commit's own log entry is filtered out and triggers no further commit, so an idle port writes nothing.
 fn is_worth_committing(run: &Run, cursor: EntryNo) -> bool {
     run.delivered_until > cursor.0 || run.next.saturating_sub(cursor.0) >= UNCOMMITTED_MAX
 }
@@ -147,7 +148,7 @@ mod tests {
             failures: 0,
         };
         assert!(is_worth_committing(&run(8, 9), EntryNo(5)));
-        // Entry 9 is that commit.
+        // Entry 9 records the cursor commit itself.
         assert!(!is_worth_committing(&run(8, 10), EntryNo(9)));
         assert!(is_worth_committing(&run(8, 9 + UNCOMMITTED_MAX), EntryNo(9)));
     }

@@ -1,5 +1,7 @@
-//! Delivers the events of one webhook. It sends an event only after the receiver has acknowledged all earlier ones, and never
-//! skips one. So a request that arrives late, from any leader, has an id that the receiver already knows.
+//! Delivers the events of one webhook in order.
+//!
+//! An event is sent only after the receiver has acknowledged all earlier events, and none is skipped. A delayed
+//! request, from any leader, therefore has an id that the receiver has already seen.
 
 use std::time::Duration;
 
@@ -24,13 +26,12 @@ use crate::custody::CustodyTracker;
 use crate::log_throttle::LogThrottle;
 
 const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
-/// The pause at the end of the log, so that a worker does not wake for every commit.
+/// Delay after reaching the end of the log, so that a worker does not wake for every commit.
 const PAUSE: Duration = Duration::from_millis(20);
-/// The most entries that are read at once.
 const BATCH: usize = 256;
 const GONE: u16 = 410;
 
-/// The worker of one run of a webhook.
+/// Delivers events for one run of a webhook.
 pub(super) struct Worker {
     node: Webhooks,
     name: WebhookName,
@@ -39,13 +40,13 @@ pub(super) struct Worker {
     custody: CustodyTracker,
     sender: Sender,
     next: u64,
-    /// When the first attempt at the current event began.
+    /// Start time of the latest attempt.
     since: Instant,
     backoff: Backoff,
     warning: LogThrottle,
 }
 
-/// Why a worker does not get past an entry.
+/// The reason that a worker cannot advance past an entry.
 enum Halt {
     Failed(Failure),
     /// The webhook was removed, replayed or suspended.
@@ -74,7 +75,7 @@ impl Worker {
         }
     }
 
-    /// Ends when the run does, or when the receiver answers 410.
+    /// Delivers events until the run ends or the receiver responds with 410 Gone.
     pub(super) async fn work(mut self) {
         loop {
             match self.deliver_batch().await {
@@ -118,7 +119,7 @@ impl Worker {
             let leaf: Leaf =
                 codec::from_bytes(&bytes).map_err(|error| format!("entry {entry} cannot be decoded: {error}"))?;
             self.custody.advance(EntryNo(entry), &leaf.event);
-            // No audience gets more than customs does.
+            // Pre-filter as customs, the audience with the widest access.
             let delivered = may_be_wanted(&self.filter, &leaf.event, Audience::Customs)
                 && self.attempt(EntryNo(entry), &leaf).await?;
             self.next = entry + 1;
@@ -135,11 +136,11 @@ impl Worker {
         Ok(())
     }
 
-    /// One attempt. Returns false if the event is not for this subscriber.
+    /// Makes one delivery attempt. Returns `false` if the event is filtered out for this subscriber.
     async fn attempt(&mut self, entry: EntryNo, leaf: &Leaf) -> Result<bool, Halt> {
         let shared = &*self.node.0;
         self.since = Instant::now();
-        // A linearizable read, so that a deposed leader does not send by old grants or an old clearance.
+        // Read linearizably, so that a deposed leader does not deliver based on stale grants or a stale clearance.
         let view = shared.consensus.read(Consistency::Lease).await;
         let view = view.map_err(|error| format!("the ledger cannot be read: {error}"))?;
         let ledger = &view.ledger;
@@ -155,7 +156,7 @@ impl Worker {
             return Ok(false);
         }
         let origin = ledger.webhooks().origin(entry, shared.cluster);
-        // A release also ends for a terminal when the container is moved to another one.
+        // From a terminal's point of view, a release also ends when the container moves to another terminal.
         let still_released = !ledger.is_superseded_release(&leaf.event)
             && leaf.event.subjects().inspections.into_iter().any(|no| {
                 let case = ledger.inspection(no);
@@ -185,17 +186,18 @@ impl Worker {
         if !matches && !matches!(leaf.event, Event::Restored { .. }) {
             return Ok(false);
         }
-        // A move can hand over a release, which is not for a receiver that would miss the next hold.
+        // A move event can carry a release. Omit the release if the receiver's filter would miss a later hold.
         event.may_leave = event
             .may_leave
             .filter(|released| !released || self.filter.follows_clearance());
         let superseded = (event.may_leave == Some(true) && !still_released) || (void_permit && event.details.is_some());
-        // Only the event of a release may tell the receiver to let the container go.
+        // Only a release event may carry the `Leave` instruction.
         let releases = event.may_leave == Some(true) && !superseded;
         event.instruction = instruction
             .filter(|one| releases || *one != Instruction::Leave)
             .map(encode_instruction);
-        // Evidence after the conclusion withdraws a release, and names only the inspection.
+        // Evidence after the conclusion can withdraw a release, but its event lacks the container number, so look it
+        // up.
         if let (Some(_), "", Some(no)) = (event.may_leave, event.equipment_id.as_str(), event.inspections.first()) {
             let found = Box::pin(closed::read(&shared.consensus, InspectionNo(*no))).await;
             let found = found.map_err(|error| format!("the container of entry {entry} cannot be read: {error}"))?;
@@ -214,10 +216,10 @@ impl Worker {
     }
 }
 
-/// False for events that are not delivered, whichever terminals the subscriber has.
+/// Returns `false` for events that are never delivered, regardless of the subscriber's terminals.
 fn may_be_wanted(filter: &WatchFilter, event: &Event, audience: Audience) -> bool {
     match event {
-        // Its delivery would move the cursor, and so cause the next one.
+        // Delivering this event would advance the cursor and produce another such event.
         Event::WebhooksAdvanced { .. } => false,
         // The receiver may have acted on events that the backup lacks.
         Event::Restored { .. } => true,

@@ -18,7 +18,7 @@ fn container() -> EquipmentId {
     "MSKU1234565".parse().unwrap()
 }
 
-/// A log about one container. `no` is its latest inspection.
+/// Builds a decision log for one container.
 #[derive(Clone)]
 struct Log {
     leaves: Vec<Leaf>,
@@ -26,7 +26,7 @@ struct Log {
 }
 
 impl Log {
-    /// Every container is drawn for this channel, or none is drawn.
+    /// Starts a log whose policy draws every container for `channel`, or no container if `None`.
     fn drawing(channel: Option<Channel>) -> Self {
         let rate = |of| if channel == Some(of) { 1_000_000 } else { 0 };
         let selection = Some(SelectionPolicy {
@@ -96,7 +96,7 @@ impl Log {
         .announce()
     }
 
-    /// The selection that a draw for the latest inspection gives, if it picks this channel.
+    /// Builds a selection for the latest inspection as if its draw had picked `channel`.
     fn selection(&self, key: &SecretKey, channel: Option<Channel>) -> Selection {
         let proof = key.prove(&input(&container(), self.no));
         Selection {
@@ -127,7 +127,7 @@ impl Log {
         })
     }
 
-    /// The container is drawn for this channel, and waits for a lane or is released.
+    /// Starts a log in which the container is drawn for `channel` and queued, or released if `None`.
     fn drawn(channel: Option<Channel>) -> (Self, Selection) {
         let log = Self::drawing(channel);
         let selection = log.selection(&KEY, channel);
@@ -225,7 +225,7 @@ impl Log {
         audit.breaches().iter().map(|breach| breach.what.clone()).collect()
     }
 
-    /// An audit finds nothing, wherever it begins.
+    /// Asserts that the audit finds no violation, from any starting entry.
     #[track_caller]
     fn is_clean(&self) {
         for from in 0..self.leaves.len() {

@@ -1,7 +1,8 @@
-//! SHA-256 of many messages side by side: each takes a lane of the vector registers, and a lane that is done takes the next one.
+//! Multi-buffer SHA-256 (FIPS 180-4). Each message occupies one SIMD lane, and a lane that finishes starts on the next
+//! message.
 //!
-//! FIPS 180-4. Plain Rust over arrays, which the compiler turns into vector instructions: once for each kind of processor, and
-//! chosen when it runs.
+//! The code is plain Rust over arrays and relies on auto-vectorisation. It is compiled once per CPU feature set and
+//! dispatched at runtime.
 
 use multiversion::multiversion;
 
@@ -34,15 +35,15 @@ const ROUNDS: [u32; 64] = [
     0x748f_82ee, 0x78a5_636f, 0x84c8_7814, 0x8cc7_0208, 0x90be_fffa, 0xa450_6ceb, 0xbef9_a3f7, 0xc671_78f2,
 ];
 
-/// What is in a lane.
+/// The message that a lane is hashing, and its progress.
 #[derive(Clone, Copy)]
 struct Place {
     message: usize,
-    /// Number of its next block.
+    /// Index of the next block.
     block: usize,
 }
 
-/// SHA-256 of each message with the prefix before it, in order.
+/// Returns the SHA-256 digest of `prefix || message` for each message, in order.
 pub(super) fn each(prefix: &[u8], messages: &[&[u8]]) -> Vec<[u8; 32]> {
     let mut hashes = vec![[0; 32]; messages.len()];
     let mut waiting = 0..messages.len();
@@ -83,7 +84,8 @@ pub(super) fn each(prefix: &[u8], messages: &[&[u8]]) -> Vec<[u8; 32]> {
     }
 }
 
-/// A block of prefix, message and padding, and whether it is the last. `space` is for blocks that are not in the message as they are.
+/// Returns one block of `prefix || message || padding`, and whether it is the last. A block that cannot be borrowed
+/// from `message` is assembled in `scratch`.
 #[inline(always)]
 fn padded<'a>(prefix: &[u8], message: &'a [u8], block: usize, space: &'a mut [u8; BLOCK]) -> (&'a [u8; BLOCK], bool) {
     let start = block * BLOCK;
@@ -105,13 +107,13 @@ fn padded<'a>(prefix: &[u8], message: &'a [u8], block: usize, space: &'a mut [u8
     (space, last)
 }
 
-/// The same for each lane.
+/// Applies `f` lane by lane.
 #[inline(always)]
 fn map<const N: usize>(values: [&Lanes; N], f: impl Fn([u32; N]) -> u32) -> Lanes {
     std::array::from_fn(|lane| f(values.map(|value| value[lane])))
 }
 
-/// Takes a block of each message into its state. `words` are used up.
+/// Runs the compression function on one block per lane. Overwrites `words` with the message schedule.
 #[multiversion(targets("x86_64+avx512f+avx512vl+avx512bw", "x86_64+avx2"))]
 fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
     let [mut a, mut b, mut c, mut d, mut e, mut f, mut g, mut h] = *state;
@@ -145,7 +147,8 @@ fn compress(state: &mut [Lanes; 8], words: &mut [Lanes; 16]) {
             map([&first, &second], |[first, second]| first.wrapping_add(second)),
         );
     }
-    // One by one: over a loop the compiler would put the words of one message together instead.
+    // Unrolled by hand: given a loop, the compiler would vectorise across the words of one message instead of across
+    // lanes.
     let sum = |number: usize, value| map([&state[number], value], |[state, value]| state.wrapping_add(value));
     *state = [
         sum(0, &a),

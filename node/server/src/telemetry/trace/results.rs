@@ -15,7 +15,8 @@ use portcullis_wire::instruction::{encode_instruction, instruction_text};
 
 use super::{Homes, Origins, Span, Traces};
 
-/// The inspection of an event that gives a verdict on a container, or changes what follows from one.
+/// Returns the event's inspection if the event is a *result*: a verdict on a container, or a change to a verdict's
+/// consequences.
 pub(in crate::telemetry) fn result_of(event: &Event) -> Option<InspectionNo> {
     match event {
         Event::Concluded { inspection, .. }
@@ -40,7 +41,8 @@ pub(in crate::telemetry) fn result_of(event: &Event) -> Option<InspectionNo> {
     }
 }
 
-/// Whether a result stops its container, which starts a trace whatever the sampling. Selection for a scan is routine.
+/// Returns whether a result stops its container, which forces a trace regardless of sampling. Selection for a scan is
+/// routine and does not count.
 pub(in crate::telemetry) fn is_stop(result: &Event) -> bool {
     result.clearance() == Some(false) && !matches!(result, Event::Selected { .. })
 }
@@ -50,11 +52,12 @@ fn is_screened(case: &Inspection) -> bool {
 }
 
 impl Traces {
-    /// Whether an inspection in this state has a trace.
+    /// Returns whether an inspection in this state is traced.
     pub(crate) fn has_trace(&self, case: &Inspection) -> bool {
-        // A portal's quiet record without a number is routine: it only waits for its join.
+        // A portal record with no alarm and no container number is routine: it is only waiting to be joined to a
+        // container.
         let is_unexpected = case.is_unannounced() && (!case.is_unidentified() || case.stage == Stage::UnderReview);
-        // A trace outlives the suspicion that started it, which an officer or a rescan may have cleared.
+        // A case stays traced even after an officer or a rescan has cleared the suspicion.
         let mut verdicts = case.image_reviews.iter().filter_map(|review| review.outcome);
         let is_clear = case.suspicion() == Tier::Release
             && case.adjudications.is_empty()
@@ -66,7 +69,8 @@ impl Traces {
         is_screened(case) && self.keeps(case.no, is_clear && !is_unexpected)
     }
 
-    /// The spans that the last entry of `course` adds, ending with the instruction. The first traced result brings all earlier spans.
+    /// Returns the spans added by the last of `entries`, ending with the `instruct` span. The first traced result also
+    /// yields all earlier spans.
     pub(in crate::telemetry) fn new_spans(
         &self,
         course: &[(EntryNo, Leaf)],
@@ -77,7 +81,7 @@ impl Traces {
         let Some(mut case) = course.first().and_then(|(entry, leaf)| open(*entry, leaf.clone())) else {
             return Vec::new();
         };
-        // The lengths of the course at the last two traced results.
+        // Lengths of the prefixes of `entries` that end at the last two traced results.
         let (mut previous, mut latest) = (0, 0);
         for (index, (entry, leaf)) in course.iter().enumerate().skip(1) {
             advance(&mut case, *entry, leaf.clone());
@@ -137,7 +141,7 @@ mod tests {
     const CONTAINER: &str = "MSKU1234565";
     const FIRST: [&str; 6] = ["screen a container", "upload", "join", "analyse", "verdict", "instruct"];
 
-    /// An announced container, whose further entries are a second apart.
+    /// An announced container. Appended log entries are one second apart.
     struct Visit {
         driver: LedgerDriver,
         no: InspectionNo,
@@ -341,7 +345,7 @@ mod tests {
             ruling: Ruling::Release,
             reason: "asked Brenholm".to_owned(),
         });
-        // A ruling needs a principal, which the announcement has.
+        // A ruling needs a principal, so reuse the announcement's.
         let officer = visit.course[0].1.actor.clone();
         visit.course[3].1.actor = officer;
         assert_eq!(visit.names(0), ["instruct"]);

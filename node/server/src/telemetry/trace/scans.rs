@@ -1,4 +1,4 @@
-//! The spans of an installed scanner's records, and of the analysts' reading of images.
+//! Builds the spans for records from installed scanners and for image reviews.
 //!
 //! Attributes never include file names, plates, people or free text.
 
@@ -10,14 +10,15 @@ use portcullis_domain::scan::Scan;
 
 use super::{Homes, Span, Traces};
 
-/// Bounds the upload span of an archived scan, or of one from a scanner with a wrong clock.
+/// Caps the upload span's duration for archived scans and for scanners with a wrong clock.
 const UPLOAD_MAX_MS: u64 = 24 * 3600 * 1000;
 
-/// For each record that another inspection received first, the entries of its receipt and first analysis there.
+/// For each scan record first received by another inspection, that inspection's log entries for the receipt and the
+/// first analysis.
 pub(in crate::telemetry) type Origins = BTreeMap<Digest, Vec<(EntryNo, Leaf)>>;
 
 impl Traces {
-    /// The spans of all scans in an inspection's entries.
+    /// Returns the spans of all scans in an inspection's entries.
     pub(super) fn scan_spans(
         &self,
         no: InspectionNo,
@@ -26,7 +27,7 @@ impl Traces {
         homes: &Homes,
     ) -> Vec<Span> {
         let mut spans = Vec::new();
-        // When each record or image review began to wait for its next step.
+        // Start times of the pending analyses and image reviews.
         let (mut received, mut opened) = (BTreeMap::new(), BTreeMap::new());
         let mut known = BTreeSet::new();
         let scan_span = |name: &'static str, from: Timestamp, (entry, leaf): &(EntryNo, Leaf), scan: &Scan| {
