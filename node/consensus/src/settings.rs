@@ -1,4 +1,4 @@
-//! What a node has to know to take part.
+//! Consensus settings of a node.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -15,22 +15,22 @@ use crate::raft_log::settings::LogSettings;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
 
-/// Heartbeats and elections, in real time.
+/// Heartbeat and election timeouts, in real time.
 ///
-/// After the last heartbeat of a leader that died, the others wait `election_max` for its lease and then between
-/// `election_min` and `election_max` before one of them asks for votes.
+/// After a failed leader's last heartbeat, followers wait `election_max` for its lease to expire, and then between
+/// `election_min` and `election_max` before starting an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
-    /// Time between heartbeats. Also the deadline of one.
+    /// The heartbeat interval, which is also a heartbeat's timeout.
     pub heartbeat: Duration,
-    /// Shortest wait before an election.
+    /// Minimum election timeout.
     pub election_min: Duration,
-    /// Longest wait before an election, and the lease of a leader.
+    /// Maximum election timeout, and the duration of the leader lease.
     pub election_max: Duration,
 }
 
 impl Timing {
-    /// For machines of their own on a local network: a new leader about 0.3 s after the old one died.
+    /// For dedicated machines on a local network. Failover takes about 0.3 s.
     pub const LAN: Timing = Timing {
         heartbeat: Duration::from_millis(30),
         election_min: Duration::from_millis(100),
@@ -39,15 +39,15 @@ impl Timing {
 }
 
 impl Timing {
-    /// How long a leader serves reads after a quorum confirmed it: nine tenths of the time for which the others have promised
-    /// not to elect another one, so that clocks may differ in speed by a tenth.
+    /// Returns how long a leader may serve reads after a quorum confirmed it. This is 90% of the time for which
+    /// followers reject elections, which tolerates a 10% difference in clock rates.
     pub(crate) fn lease(&self) -> Duration {
         self.election_max * 9 / 10
     }
 }
 
 impl Default for Timing {
-    /// Also good for several nodes on one small machine: a new leader about 1 s after the old one died.
+    /// Suitable even for several nodes on one small machine. Failover takes about 1 s.
     fn default() -> Self {
         Timing {
             heartbeat: Duration::from_millis(100),
@@ -60,35 +60,36 @@ impl Default for Timing {
 /// Settings of one node.
 #[derive(Clone)]
 pub struct Settings {
-    /// The node's data folder. Made when it does not exist.
+    /// The node's data directory. Created if it does not exist.
     pub folder: PathBuf,
-    /// The cluster it belongs to.
+    /// The cluster that the node belongs to.
     pub cluster: ClusterId,
-    /// Its own id, from 1. Never reused for another folder.
+    /// The node's ID, starting at 1. Never reused for another data directory.
     pub node: u64,
-    /// Port time, for stamping commands while this node leads.
+    /// The port's clock, which timestamps commands while this node is the leader.
     pub clock: Clock,
-    /// Heartbeats and elections.
+    /// Heartbeat and election timeouts.
     pub timing: Timing,
-    /// The Raft log.
+    /// Raft log settings.
     pub log: LogSettings,
-    /// A snapshot is taken after this many Raft entries, up to ten times as many beside a busy log.
+    /// Number of Raft entries between snapshots. Under heavy write load, the interval grows up to tenfold.
     pub snapshot_every: u64,
-    /// Raft entries kept at least behind a snapshot, so that a short absence needs no snapshot. The log also always reaches
-    /// back to the snapshot before the newest, in case the disk loses that one.
+    /// Minimum number of Raft entries retained before a snapshot, so that a briefly offline follower can catch up from
+    /// the log. The log also always reaches back to the previous snapshot, as a fallback if the newest is lost.
     pub keep_entries: u64,
-    /// How long a proposal waits for its outcome unless it says otherwise.
+    /// Default timeout for a proposal's outcome.
     pub patience: Duration,
-    /// Commands that may wait or be on their way on this node; more are refused. One counts again for each 4 KiB that it has.
+    /// Maximum number of queued and in-flight commands on this node; more are rejected. A command takes one extra slot
+    /// per 4 KiB of its size.
     pub queue: usize,
-    /// Where everything but sled is kept.
+    /// The file system for all storage except sled.
     pub disk: Arc<dyn Disk>,
     /// Where blocking work is run.
     pub blocking: Blocking,
     /// Applies the whole Raft log at the start, including entries not known to be committed. For recovery from a copy of the last
     /// node's folder: a follower learns that an entry is committed only with the next message. Never for a member of a cluster.
     pub commit_whole_log: bool,
-    /// The index store.
+    /// Opens the index store.
     pub open_store: OpenStore,
 }
 
@@ -104,7 +105,7 @@ impl fmt::Debug for Settings {
 }
 
 impl Settings {
-    /// The usual settings.
+    /// Returns the default settings.
     pub fn new(folder: impl Into<PathBuf>, cluster: ClusterId, node: u64, clock: Clock) -> Self {
         Settings {
             folder: folder.into(),
@@ -134,7 +135,7 @@ impl Settings {
                 "heartbeat, snapshot_every and queue must be above zero".to_owned(),
             ));
         }
-        // Entries count as heartbeats if that cannot make a follower wait too long.
+        // Replicated entries replace heartbeats, unless that could trigger a follower's election timeout.
         let margin = (heartbeat / 5).max(1);
         let suppress = election_min > 2 * heartbeat + margin;
         Config {
@@ -148,7 +149,7 @@ impl Settings {
             enable_elect: false,
             // A restarted leader must not serve a state that it has not caught up with.
             enable_leader_restore: Some(false),
-            // Cures a leader that the others cannot reach but that still reaches them.
+            // Recovers from a one-way partition in which the leader reaches the followers but they cannot reach it.
             quorum_loss_probe_interval: Some(2 * election_max),
             max_payload_entries: 1024,
             // Snapshots are taken by `snapshotting`.
@@ -156,7 +157,7 @@ impl Settings {
             // Entries are removed by `purge`.
             max_in_snapshot_log_to_keep: u64::MAX,
             replication_lag_threshold: self.snapshot_every.saturating_add(self.keep_entries).saturating_mul(4),
-            // How long the receiver of a snapshot may be silent (it speaks each second), not how long it may take.
+            // An idle timeout, not a limit on the whole transfer: the receiver reports progress every second.
             install_snapshot_timeout: 20_000,
             backoff: Some("10ms 20ms ...200ms".to_owned()),
             ..Config::default()

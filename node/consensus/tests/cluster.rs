@@ -1,5 +1,5 @@
-//! Whole nodes over loopback: what is acknowledged stays, whoever stops, and all replicas hold the same log.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Multi-node tests over loopback: acknowledged writes survive any node's failure, and all replicas hold the same log.
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 #[path = "cluster/admission.rs"]
 mod admission;
@@ -33,7 +33,7 @@ use tonic::transport::server::TcpIncoming;
 const CLUSTER: ClusterId = ClusterId([9; 16]);
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// One node in a runtime of its own, so that it can be killed.
+/// A node with its own runtime, so that it can be killed.
 struct Node {
     runtime: Option<Runtime>,
     consensus: Consensus,
@@ -75,7 +75,7 @@ fn start(settings: Settings, address: SocketAddr) -> Result<Node, OpenError> {
 }
 
 impl Node {
-    /// The process is gone in the middle of whatever it did.
+    /// Simulates a process crash by shutting down the node's runtime.
     async fn kill(mut self) {
         let runtime = self.runtime.take().unwrap();
         tokio::task::spawn_blocking(move || runtime.shutdown_timeout(Duration::from_secs(5)))
@@ -92,7 +92,7 @@ impl Drop for Node {
     }
 }
 
-/// Folders and addresses of some nodes, and those that run.
+/// A test cluster. Node `n` is at index `n - 1`; a stopped node is `None`.
 struct Cluster {
     folders: Vec<tempfile::TempDir>,
     addresses: Vec<SocketAddr>,
@@ -163,7 +163,7 @@ impl Cluster {
         self.nodes.iter().flatten().map(|node| &node.consensus)
     }
 
-    /// Position of the leader that all running nodes agree on.
+    /// Waits until all running nodes agree on a leader, and returns its index.
     async fn leader(&self) -> usize {
         eventually("the nodes agree on a leader", || {
             let leaders: Vec<_> = self.running().map(|node| node.leadership().borrow().leader).collect();
@@ -174,7 +174,7 @@ impl Cluster {
         .await
     }
 
-    /// Waits until all running nodes have the same log as this one has now, and checks that they say so to each other.
+    /// Waits until all running nodes have caught up with the node at `index`, and asserts that their log roots agree.
     async fn same_everywhere(&self, at: usize) {
         let view = self.at(at).view();
         for node in self.running() {
@@ -196,7 +196,7 @@ async fn eventually<T>(what: &str, mut condition: impl FnMut() -> Option<T>) -> 
         if let Some(value) = condition() {
             return value;
         }
-        assert!(start.elapsed() < DEADLINE, "not in time: {what}");
+        assert!(start.elapsed() < DEADLINE, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
@@ -209,7 +209,7 @@ fn command(body: ClusterCommand) -> Command {
     }
 }
 
-/// A command that writes one entry, and none when it is repeated.
+/// Returns an idempotent command that writes one entry.
 fn up(number: u64) -> ClusterCommand {
     ClusterCommand::NodeUp {
         node: NodeId(number),
@@ -232,10 +232,10 @@ async fn propose_ups(node: &Consensus, numbers: std::ops::Range<u64>) {
     }
 }
 
-/// Takes a snapshot now. By itself a node waits for a lull.
+/// Forces a snapshot, because automatic snapshots are deferred under load.
 async fn take_snapshot(node: &Consensus) {
     let taken = tokio::time::timeout(DEADLINE, node.snapshot()).await;
-    taken.expect("not in time: the snapshot").unwrap();
+    taken.expect("the snapshot timed out").unwrap();
 }
 
 async fn all_entries(node: &Consensus) -> Vec<Vec<u8>> {
@@ -294,7 +294,7 @@ async fn a_restart_from_disk_keeps_everything_and_following_has_no_gap() {
         .collect();
     assert_eq!(numbers, (0..901).collect::<Vec<_>>());
 
-    // And in good order.
+    // Repeat with a graceful shutdown.
     node.shutdown().await;
     assert!(matches!(
         propose(node, up(1)).await,
@@ -312,7 +312,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
     let leader = cluster.leader().await;
     let survivors: Vec<usize> = (0..3).filter(|at| *at != leader).collect();
 
-    // Two followers and the leader take commands all the time.
+    // Write continuously through the leader and both followers.
     let stop = Arc::new(AtomicBool::new(false));
     let mut writers = Vec::new();
     for at in 0..3 {
@@ -358,7 +358,7 @@ async fn losing_the_leader_loses_no_acknowledged_command() {
     let mut acknowledged = Vec::new();
     for (at, writer) in writers.into_iter().enumerate() {
         if at == leader {
-            // Its tasks died with its runtime; what it had acknowledged cannot be asked for any more.
+            // The old leader's tasks died with its runtime, so this writer's acknowledgements cannot be collected.
             writer.abort();
         } else {
             acknowledged.extend(writer.await.unwrap());
@@ -417,7 +417,7 @@ async fn a_node_that_was_away_gets_a_snapshot_and_the_bundles_it_lacks() {
     assert_eq!(back.holding().bundles, 2);
     assert_eq!(back.reading(digest).await.unwrap().unwrap().len(), 3_000_000);
     assert_eq!(all_entries(back).await, all_entries(cluster.at(leader)).await);
-    eventually("all bundles are here", || {
+    eventually("all bundles are fetched", || {
         back.status().missing_bundle.is_none().then_some(())
     })
     .await;
@@ -427,9 +427,9 @@ async fn a_node_that_was_away_gets_a_snapshot_and_the_bundles_it_lacks() {
     }
     let nobody = cluster.at(leader).holding_of(9, DEADLINE).await.unwrap_err();
     assert!(nobody.contains("node 9 is not a member"), "{nobody}");
-    eventually("the index is whole", || (back.status().indexed == 12_001).then_some(())).await;
+    eventually("the index is complete", || (back.status().indexed == 12_001).then_some(())).await;
 
-    // It can be the one that everything comes from.
+    // The restarted node can serve as the leader.
     cluster
         .at(leader)
         .transfer_leader(away as u64 + 1, DEADLINE)
@@ -463,12 +463,12 @@ async fn without_a_quorum_everything_answers_in_time_and_nothing_is_applied() {
                 ..
             })
     )));
-    eventually("the leader knows that it does not lead", || {
+    eventually("the leader detects the loss of its quorum", || {
         let age = node.status().quorum_age;
         age.is_none_or(|age| age > Duration::from_millis(600)).then_some(())
     })
     .await;
-    // By now it answers without waiting for the deadline.
+    // Requests now fail fast, without waiting for the timeout.
     let asked = Instant::now();
     let answer = node.propose_within(vec![command(up(102))], DEADLINE).await;
     assert!(
@@ -518,7 +518,7 @@ async fn a_full_queue_refuses_and_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let mut settings = settings(folder.path(), 1);
     settings.queue = 4;
-    // Nobody was told to found a cluster: commands wait.
+    // The cluster is never bootstrapped, so commands stay queued.
     let address = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
@@ -544,7 +544,7 @@ async fn a_full_queue_refuses_and_says_so() {
     assert_eq!(
         reasons(refused),
         [Reason::Overloaded; 3],
-        "all of a batch or none of it"
+        "a batch is queued atomically"
     );
 }
 
@@ -594,7 +594,7 @@ async fn handing_leadership_over_fails_no_request() {
                 while !stopped.load(Ordering::Relaxed) {
                     written += 1;
                     let start = Instant::now();
-                    // What the old leader did not answer is asked again: that is what request ids are for.
+                    // Retry if the old leader left the outcome unknown; request IDs make retries idempotent.
                     while let Err(error) = propose(&node, up(writer * 1_000_000 + written)).await {
                         assert!(matches!(error, ProposeError::Unknown { .. }), "{error}");
                     }
@@ -612,7 +612,7 @@ async fn handing_leadership_over_fails_no_request() {
         })
         .await;
         let to = (leader + 1) % 3;
-        // An error would be a hand-over that did not happen, and after which somebody had to time out.
+        // An error would mean that the transfer failed and a timeout had to resolve it.
         let transferred = cluster.at(leader).transfer_leader(to as u64 + 1, DEADLINE).await;
         transferred.unwrap();
         leader = to;
@@ -637,7 +637,7 @@ async fn handing_leadership_to_a_node_that_has_died_ends_with_the_next_election(
     let mut cluster = Cluster::of(3).await;
     let leader = cluster.leader().await;
     let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
-    eventually("the node has everything", || {
+    eventually("the follower has caught up", || {
         let status = cluster.at(leader).status();
         (status.matched[&(dead as u64 + 1)] == status.last_index).then_some(())
     })
@@ -646,7 +646,7 @@ async fn handing_leadership_to_a_node_that_has_died_ends_with_the_next_election(
     let node = cluster.at(leader);
     let (transferred, written) = tokio::join!(
         node.transfer_leader(dead as u64 + 1, DEADLINE),
-        // It waits at the old leader and goes on to the new one.
+        // This proposal queues at the old leader and is forwarded to the new one.
         propose(node, up(7)),
     );
     // Either survivor can win.
@@ -667,7 +667,7 @@ async fn a_dead_node_is_dialled_with_pauses() {
     let leader = cluster.leader().await;
     let dead = (leader + 1) % 3;
     cluster.kill(dead).await;
-    // In its place somebody who hangs up at once and counts.
+    // Replace the node with a listener that counts connections and closes them immediately.
     let listener = TcpListener::bind(cluster.addresses[dead]).await.unwrap();
     propose_ups(cluster.at(leader), 0..10).await;
     let first = tokio::time::timeout(DEADLINE, listener.accept()).await;
@@ -683,6 +683,6 @@ async fn a_dead_node_is_dialled_with_pauses() {
         drop(call);
         calls += 1;
     }
-    // Replication pauses up to 200 ms, heartbeats come every 100 ms.
+    // Replication backs off up to 200 ms, and heartbeats are sent every 100 ms.
     assert!(calls < 200, "{calls} calls in 2 s");
 }

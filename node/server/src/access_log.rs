@@ -18,7 +18,7 @@ use tokio::time::Instant;
 const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
 pub const LOOKS_MAX: usize = 10_000;
-/// File names sort by time up to here.
+/// File names sort chronologically only while the year has four digits.
 const YEAR_9999_MS: u64 = 253_370_764_800_000;
 
 /// An access log entry.
@@ -77,7 +77,7 @@ impl Looks {
     /// Records an access. Access by nodes is not recorded.
     ///
     /// # Errors
-    /// If the entry cannot be written. The caller must then show nothing.
+    /// Fails if the entry cannot be written. The caller must then withhold the data.
     pub async fn record(&self, name: &Name, look: Look) -> Result<(), String> {
         if name.kind == NameKind::Node {
             return Ok(());
@@ -110,10 +110,10 @@ impl Looks {
         found.unwrap_or_else(|error| Some(format!("a file cannot be read ({error})")))
     }
 
-    /// The newest matching entries, newest first.
+    /// Returns the most recent matching entries, newest first.
     ///
     /// # Errors
-    /// If a file cannot be read.
+    /// Fails if a file cannot be read.
     pub async fn list(&self, wanted: Wanted) -> Result<Vec<Look>, String> {
         let inner = Arc::clone(&self.0);
         let read = self.0.blocking.run(move || inner.read(&wanted)).await;
@@ -121,7 +121,7 @@ impl Looks {
     }
 }
 
-/// The name of that day's file.
+/// Returns the name of the daily file that covers `at_ms`.
 pub(crate) fn file_name_for(at_ms: u64) -> String {
     let at = i64::try_from(at_ms).ok().and_then(DateTime::from_timestamp_millis);
     at.unwrap_or_default().format("%Y-%m-%d.jsonl").to_string()
@@ -139,7 +139,7 @@ impl Inner {
             .read(true)
             .append(true)
             .open(path)?;
-        // A crash or a full disk may have truncated the last line, which must not swallow this one.
+        // A crash or a full disk may have left the last line unterminated. If so, start a new line.
         let mut last = *b"\n";
         file.read_at(&mut last, file.metadata()?.len().saturating_sub(1))?;
         if last != *b"\n" {
@@ -149,7 +149,7 @@ impl Inner {
         file.write_all(&line)
     }
 
-    /// The names of the files from that day on, oldest first.
+    /// Returns the names of the files from the day of `since_ms` onwards, oldest first.
     fn files(&self, since_ms: u64) -> std::io::Result<Vec<String>> {
         let first = file_name_for(since_ms);
         let mut files: Vec<String> = match std::fs::read_dir(&self.folder) {
@@ -165,7 +165,7 @@ impl Inner {
     }
 
     fn first_damage(&self) -> std::io::Result<Option<String>> {
-        // A truncated line is a write that failed, for which nothing was shown.
+        // A truncated line is not corruption: its write failed, so the data was never shown.
         let is_damaged = |line: &[u8]| serde_json::from_slice::<Look>(line).is_err_and(|error| !error.is_eof());
         for name in self.files(0)? {
             let bytes = std::fs::read(self.folder.join(&name))?;
@@ -249,7 +249,7 @@ mod tests {
         assert_eq!(
             listed(Wanted::default()).await,
             [ana(8), ben.clone(), ana(7)],
-            "a second look minutes later is no news"
+            "repeated access within the window is deduplicated"
         );
         let of = |name: &str, inspection, since_ms| Wanted {
             name: name.to_owned(),

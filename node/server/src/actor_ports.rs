@@ -1,4 +1,4 @@
-//! What the actors need, made of what this process has.
+//! Adapters that implement the actors' dependency traits with this node's components.
 
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::reading::Reading;
 use tokio::sync::watch;
 
-/// Consensus as the actors see it.
+/// Gives actors access to proposals, the ledger and reading storage through `Consensus`.
 #[derive(Debug, Clone)]
 pub struct Core(pub Consensus);
 
-/// A command as it goes to the leader, who stamps it.
+/// Builds a command without a timestamp, which the leader assigns.
 pub fn unstamped(body: CommandBody, traceparent: String) -> Command {
     Command {
         at: Timestamp::ZERO,
@@ -74,7 +74,7 @@ impl Blobs for Core {
     }
 }
 
-/// Whether this node hears from a majority, itself included.
+/// Tracks whether this node is in contact with a quorum, counting itself.
 #[derive(Debug, Clone)]
 pub struct Majority(pub watch::Receiver<bool>);
 
@@ -88,7 +88,7 @@ impl Quorum for Majority {
     }
 }
 
-/// Reads readings by the contract.
+/// Decodes readings from the API's protobuf format.
 #[derive(Debug, Clone, Copy)]
 pub struct ByContract;
 

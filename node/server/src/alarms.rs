@@ -1,5 +1,6 @@
-//! Alarms about what the log does not show by itself: clocks, disks and archives of nodes, lost readings, and lanes that nobody runs. The leader looks and
-//! proposes; the ledger knows which ones stand.
+//! Raises and clears alarms for conditions that are not log events: clock skew, disk and archive problems, lost
+//! readings, and lanes that no node runs. The leader polls for them and proposes changes; the ledger stores the active
+//! alarms.
 
 use std::time::Duration;
 
@@ -14,10 +15,10 @@ use crate::actor_ports::unstamped;
 use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
-/// Between two looks. What is there at two of them in a row is no passing matter.
+/// A condition must persist for two consecutive polls, which filters out transient ones.
 const LOOK: Duration = Duration::from_secs(5);
 
-/// Works whenever this node leads, until `stop`.
+/// Monitors alarm conditions whenever this node is the leader, until `stop` is cancelled.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     let work = |ended| raise_and_clear(&consensus, &heartbeats, ended);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
@@ -38,7 +39,7 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
                 .map(|heartbeat| heartbeat.health.store_faults)
                 .unwrap_or_default()
         }));
-        // A new leader only looks the first time.
+        // A new leader's first poll only sets the baseline.
         let changes = before
             .replace(now.clone())
             .map(|before| changes(&view.ledger, &before, &now));

@@ -1,4 +1,5 @@
-//! Allocates images to the analysts on duty, and takes back those that are left lying. The ledger plans both.
+//! Allocates images to the analysts on duty, and reclaims images that were not read in time. The ledger computes the
+//! plan for both.
 
 use std::time::Duration;
 
@@ -13,11 +14,12 @@ use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 use crate::tasks::while_leader;
 
-/// How long a new image waits for an idle analyst. A verdict allocates the next image by itself.
+/// The poll interval, which bounds how long a new image waits while an analyst is idle. Submitting a verdict triggers
+/// allocation immediately.
 const INTERVAL: Duration = Duration::from_millis(250);
 const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Works whenever this node leads, until `stop`.
+/// Allocates images whenever this node is the leader, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, stop: CancellationToken) {
     let (consensus, port_time) = (&consensus, &port_time);
     while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
@@ -28,10 +30,10 @@ pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, stop: Cance
     .await;
 }
 
-/// Proposes what is due, on any node. The ledger refuses a plan that another one has overtaken.
+/// Proposes pending allocation changes. Safe to call on any node, because the ledger refuses a stale plan.
 pub(crate) async fn allocate(consensus: &Consensus, port_time: &PortTime) {
     let plan = consensus.peek(|ledger| {
-        // A name without TLS is no `Name`, and has no roles to lose.
+        // Without TLS, the principal does not parse as a `Name` and has no roles that could be revoked.
         let revoked = ledger.duties().filter(|(analyst, duty)| {
             let name = analyst.as_str().parse::<Name>();
             name.is_ok_and(|name| !covers(ledger, &name, Role::ImageAnalyst, Some(duty)))
@@ -54,7 +56,7 @@ pub(crate) async fn allocate(consensus: &Consensus, port_time: &PortTime) {
     }
 }
 
-/// Whether a name has a role at every terminal of a duty; without a duty, in the whole port.
+/// Returns whether `name` has `role` at all of the duty's terminals, or port-wide if no terminals are given.
 pub(crate) fn covers(ledger: &Ledger, name: &Name, role: Role, duty: Option<&Duty>) -> bool {
     let has_it = |scope| ledger.grant_for(name, &[role], Some(&scope)).is_some();
     match duty.filter(|duty| !duty.terminals.is_empty()) {

@@ -33,7 +33,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// Uses the file with this name.
+    /// Stores the value in `meta/<name>` under `data_dir`.
     pub fn new(data_dir: &Path, name: &str, platform: &Platform) -> Self {
         Self {
             disk: Arc::clone(&platform.disk),
@@ -61,6 +61,6 @@ impl Taken {
 
 impl std::fmt::Debug for Taken {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Taken({})", self.path.display())
+        write!(f, "AppliedSetting({})", self.path.display())
     }
 }

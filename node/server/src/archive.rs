@@ -1,10 +1,10 @@
-//! The port's archive: an object store that raw readings are put into before they leave the nodes' disks, and from where they come
-//! back when asked for.
+//! The archive: an object store to which raw readings are uploaded before they are deleted from the nodes' disks, and
+//! from which they are fetched on demand.
 //!
-//! Each is an object of its own, `released/`, `held/` or `seized/` and its digest, with the bytes that the digest in the decision
-//! log is of. So whoever has the archive can check it without Portcullis, and the store's own rules can say how long each kind
-//! is kept. The exception is the decoded image of an installed scanner: its object is a recipe with a checksum of its own, which names
-//! the archived original ([`portcullis_consensus::DerivedReadings`]).
+//! Each reading is one object, keyed by its digest under `released/`, `held/` or `seized/`. The content hashes to the
+//! digest in the decision log, so the archive can be verified without Portcullis, and the store's lifecycle rules can
+//! set a retention period per prefix. The exception is an installed scanner's decoded image: its object is a separately
+//! checksummed recipe for deriving the image from the archived original ([`portcullis_consensus::DerivedReadings`]).
 
 pub(crate) mod transfer;
 
@@ -27,28 +27,30 @@ use url::{Host, Url};
 
 use self::transfer::{download, is_cold, timed, upload};
 
-/// Opens the store that a configuration names.
+/// Opens the configured object store.
 pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> + Send + Sync>;
 
 /// The client's limit on any request. Its default of 30 s is too short for a slow link; [`transfer`] sets the usual timeouts.
 const REQUEST_TIMEOUT: &str = "1h";
-/// A failed write counts for so long. Writes are retried sooner while anything waits for the archive.
+/// How long a failed write marks the archive as failing. Pending uploads are retried within this time.
 const FAILURE_COUNTS: Duration = Duration::from_secs(150);
-/// Written to see whether writing works. In a folder it also tells the archive from an empty mount point.
+/// The object written to test write access. In a directory, it also distinguishes the archive from an empty mount
+/// point.
 const TRIAL: &str = "portcullis-archive";
-/// What the environment says about stores goes to their clients: keys, above all, do not belong into a file.
+/// Environment variables with these prefixes are passed to the store's client, which keeps credentials out of
+/// configuration files.
 const ENVIRONMENT: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 
-/// The archive as this node reaches it. Clones are the same.
+/// This node's archive client. Clones share state.
 #[derive(Clone)]
 pub struct Archive(Arc<Inner>);
 
 struct Inner {
     section: ArchiveSection,
     open: OpenArchive,
-    /// Opened when it is first needed: a node starts without its archive.
+    /// Opened lazily, so that a node can start while the archive is unavailable.
     store: OnceCell<Arc<dyn ObjectStore>>,
-    /// When a write has last failed, unless one has succeeded since.
+    /// Time of the last failed write. Cleared by a successful write.
     failed_at: Mutex<Option<Instant>>,
 }
 
@@ -59,7 +61,7 @@ impl std::fmt::Debug for Archive {
 }
 
 impl Archive {
-    /// The archive of a configuration, which `open` opens.
+    /// Creates a client that calls `open` on first use.
     pub fn new(section: ArchiveSection, open: OpenArchive) -> Self {
         Self(Arc::new(Inner {
             section,
@@ -69,20 +71,20 @@ impl Archive {
         }))
     }
 
-    /// Where it is, for people.
+    /// Returns the archive's URL, for display.
     pub fn url(&self) -> &str {
         &self.0.section.url
     }
 
-    /// Puts readings into it. Repeating it changes nothing.
+    /// Uploads a reading. Idempotent.
     ///
     /// # Errors
-    /// Why the store did not take them.
+    /// Fails if the upload fails or the archive's disk is not mounted.
     pub async fn put(&self, fate: Fate, digest: Digest, content: Bytes) -> Result<(), String> {
         let put = async {
             self.mounted().await?;
             self.write(place(fate, digest), content).await?;
-            // The caller deletes its copy next, and the disk may have gone during the write.
+            // Check again: the disk may have been unmounted during the write, and the caller deletes its copy next.
             self.mounted().await
         };
         let put = put.await;
@@ -90,16 +92,16 @@ impl Archive {
         put
     }
 
-    /// Whether readings wait because it does not take them.
+    /// Returns whether the latest upload failed and was recent.
     pub fn is_failing(&self) -> bool {
         let failed_at = *self.0.failed_at.lock().unwrap_or_else(PoisonError::into_inner);
         failed_at.is_some_and(|at| at.elapsed() < FAILURE_COUNTS)
     }
 
-    /// Readings that are in it; `None` if they are not.
+    /// Downloads a reading, or returns `None` if it is not archived.
     ///
     /// # Errors
-    /// Why the store did not answer, or that it has something else under their digest.
+    /// Fails if the store cannot be read or the object does not match its digest.
     pub async fn get(&self, digest: Digest) -> Result<Option<Bytes>, String> {
         let store = self.store().await?;
         let mut denied = None;
@@ -114,13 +116,13 @@ impl Archive {
                         "{place} is in cold storage; restore that object with the store's tools, then retry"
                     )));
                 }
-                // Without the permission to list a bucket, S3 answers so for a key that is not there.
+                // S3 returns this for a missing key if the client may not list the bucket.
                 Err(error @ Error::PermissionDenied { .. }) => denied = Some(error),
                 Err(error) => return Err(self.failed(&error)),
             }
         }
         if let Some(error) = denied {
-            // If the marker can be read, so could the readings have been.
+            // If the marker is readable, the denial only meant that the key does not exist.
             let marker = timed(store.head(&Path::from(TRIAL))).await;
             if marker.is_err() {
                 return Err(self.failed(&error));
@@ -129,7 +131,8 @@ impl Archive {
         self.mounted().await.map(|()| None)
     }
 
-    /// Fails for a folder without the marker that [`Archive::check`] wrote. Writing would succeed there, beneath the mount point.
+    /// Fails if a directory archive lacks the marker that [`Archive::check`] wrote. Otherwise, writes would silently go
+    /// to the file system beneath the mount point.
     pub(crate) async fn mounted(&self) -> Result<(), String> {
         if !Url::parse(self.url()).is_ok_and(|url| url.scheme() == "file") {
             return Ok(());
@@ -143,10 +146,10 @@ impl Archive {
         }
     }
 
-    /// Whether it takes what is written and gives it back.
+    /// Tests the archive by writing the marker object and reading it back.
     ///
     /// # Errors
-    /// Why not.
+    /// Fails if the write or read fails, or the content differs.
     pub async fn check(&self) -> Result<(), String> {
         let content = Bytes::from_static(b"Portcullis keeps raw readings here.\n");
         let place = Path::from(TRIAL);
@@ -185,17 +188,17 @@ fn place(fate: Fate, digest: Digest) -> Path {
     Path::from(format!("{fate}/{digest}"))
 }
 
-/// Opens a folder, or a store in the cloud if the program was built for it.
+/// Opens a directory, or a cloud store if the binary was built with the `cloud` feature.
 ///
 /// # Errors
-/// What is wrong with the address or the store's settings.
+/// Fails if the URL or the store's settings are invalid or unsupported, or the directory does not exist.
 pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
     let url = Url::parse(&section.url).map_err(|error| error.to_string())?;
     if url.scheme() == "file" {
         let folder = url
             .to_file_path()
             .map_err(|()| "expected file:/// followed by the path of a directory".to_owned())?;
-        // Not made here: a folder that is missing is a disk that is not mounted.
+        // Do not create the directory: its absence indicates an unmounted disk.
         let store = LocalFileSystem::new_with_prefix(&folder);
         let store = store.map_err(|_| "there is no such folder; create it, or mount its disk".to_owned())?;
         return Ok(Arc::new(store.with_fsync(true)));
@@ -223,7 +226,7 @@ pub(crate) fn is_remote(section: &ArchiveSection, environment: impl Iterator<Ite
     Url::parse(&section.url).is_ok_and(|url| url.scheme() != "file") && !endpoints.any(is_loopback)
 }
 
-/// The options of a store in the cloud, from a configuration and the environment.
+/// Builds a cloud store's options from the configuration and the environment.
 fn options(
     section: &ArchiveSection,
     environment: impl Iterator<Item = (String, String)>,
@@ -400,7 +403,7 @@ mod tests {
         }
     }
 
-    /// Answers like S3 for a caller without `ListBucket`: 403 for every key that is not there.
+    /// Mocks S3 for a caller without `ListBucket`, which gets 403 for every missing key.
     #[cfg(feature = "cloud")]
     #[tokio::test]
     async fn a_bucket_that_may_not_be_listed_returns_seized_readings_and_names_cold_ones() {
@@ -453,7 +456,7 @@ mod tests {
 
     #[cfg(not(feature = "cloud"))]
     #[tokio::test]
-    async fn a_store_that_this_program_was_not_built_for_says_how_to_build_it() {
+    async fn cloud_url_without_the_feature_suggests_the_build_flag() {
         let why = archive("s3://readings/north".to_owned()).check().await.unwrap_err();
         assert!(
             why.contains("s3://readings/north") && why.contains("--features cloud"),

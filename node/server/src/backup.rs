@@ -1,13 +1,15 @@
-//! Backing a node's data folder up, and restoring it as the first node of a new cluster.
+//! Backs up a node's data directory, and restores it as the first node of a new cluster.
 //!
-//! A backup is a folder: the newest snapshot, all bundles of the decision log, the raw readings, the personal data store, the
-//! access log, and a `manifest` with size and SHA-256 of each file and with size and Merkle root of the decision log. It is checked leaf by leaf
-//! when it is made and again before it is restored.
+//! A backup is a directory with the newest snapshot, all decision log bundles, the raw readings, the personal data
+//! store, the access log, and a `manifest`. The manifest lists each file's size and SHA-256, and the decision log's
+//! size and Merkle root. Every leaf is verified when the backup is created and again before it is restored.
 //!
-//! The node may run: what is copied is never changed again, only added to, and the node is asked to write its state down first.
-//! It has only its share of the readings. The others come from the nodes that run; what nobody gives is counted.
+//! The node may keep running: the copied files are immutable or append-only, and the node first takes a snapshot.
+//! Because a node stores only some of the readings, the rest are fetched from running nodes. Unavailable readings are
+//! counted as missing.
 //!
-//! [`store`] keeps incremental backups in an object store, and [`recover`] goes on from the folder of the last node.
+//! [`store`] implements incremental backups to an object store, and [`recover`] rebuilds a cluster from the last
+//! surviving node's data directory.
 
 mod access_log;
 pub(crate) mod alarms;
@@ -47,28 +49,28 @@ pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
 use crate::access_log::Look;
 use crate::archive::transfer::is_cold;
 
-/// The file that makes a folder a backup. Written last.
+/// Name of the manifest file. It is written last, and marks the backup as complete.
 pub const MANIFEST: &str = "manifest";
-/// In a data directory: what makes the next backup incremental. It can be deleted.
+/// Subdirectory of the data directory with the cache for incremental backups. Safe to delete.
 const CACHE: &str = "backup-cache";
-/// Version of the layout of a backup.
+/// The backup format version.
 const FORMAT: u32 = 2;
-/// How long bringing the snapshot up to the log's end may take.
+/// Timeout for taking a snapshot that covers the whole log.
 pub const SNAPSHOT_WITHIN: Duration = Duration::from_secs(600);
-/// How long a node that runs may take to write the bundles that its snapshot names, and how often that is looked at.
+/// How long to wait for a running node to write the bundles that its snapshot refers to.
 const BUNDLES_WITHIN: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(200);
 
-/// What a backup holds.
+/// Describes the contents of a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Manifest {
     /// The cluster that was backed up.
     pub cluster: ClusterId,
-    /// The node whose folder it was.
+    /// The node that was backed up.
     pub node: NodeId,
     /// Number of leaves of the decision log.
     pub size: u64,
-    /// Merkle root over them.
+    /// Merkle root of the decision log.
     pub root: Digest,
     /// The last command of the ledger.
     pub command: CommandNo,
@@ -79,14 +81,14 @@ pub struct Manifest {
 /// One file of a backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FileEntry {
-    /// Its length, bytes.
+    /// The file's length in bytes.
     pub bytes: u64,
     /// SHA-256 of its content.
     pub sha256: Digest,
 }
 
 impl Manifest {
-    /// Length of all files, bytes.
+    /// Returns the total size of all files in bytes.
     pub fn bytes(&self) -> u64 {
         self.files.values().map(|file| file.bytes).sum()
     }
@@ -138,16 +140,17 @@ impl Manifest {
     }
 }
 
-/// Readings that are collected before they are written, bytes.
+/// Fetched readings are written in batches of this size.
 const BATCH_BYTES: usize = 32 << 20;
 
-/// The nodes that run, as far as a backup needs them.
+/// The operations that a backup needs from the running cluster.
 pub trait RunningNodes: Sync {
-    /// Readings by their digest: `None` if nobody has them, an error if nobody can be asked.
+    /// Fetches a reading by digest. Returns `None` if no node has it, and fails if no node is reachable.
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<Bytes>>>;
-    /// Has a node write its state to its disk, up to now.
+    /// Requests that a node write a snapshot of its current state.
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>>;
-    /// How many personal records a node lacks, lost ones included, after it has had time to fetch them. None if that is unknown.
+    /// Gives a node time to fetch its missing personal records, and returns how many it still lacks, including lost
+    /// ones. Returns `None` if that is unknown.
     fn missing_personal_records(&self, _node: NodeId) -> BoxFuture<'_, Option<u64>> {
         Box::pin(std::future::ready(None))
     }
@@ -155,32 +158,33 @@ pub trait RunningNodes: Sync {
     fn responding(&self) -> BoxFuture<'_, Vec<NodeId>> {
         Box::pin(std::future::ready(Vec::new()))
     }
-    /// A member's access log from a time on, in milliseconds since 1970. Empty unless all of that could be read.
+    /// Returns a member's access log from `since_ms` (milliseconds since 1970) onwards, or nothing if it cannot be read
+    /// completely.
     fn access_log(&self, _node: NodeId, _since_ms: u64) -> BoxFuture<'_, Vec<Look>> {
         Box::pin(std::future::ready(Vec::new()))
     }
 }
 
-/// A backup that was made or restored.
+/// The result of creating, checking or restoring a backup.
 #[derive(Debug)]
 pub struct Backup {
-    /// What it holds.
+    /// The backup's contents.
     pub manifest: Manifest,
-    /// The readings that its decision log names.
+    /// The readings that the backup's decision log refers to.
     pub readings: NamedReadings,
-    /// Why the others could not be asked for those that are missing, if they could not.
+    /// The error that prevented fetching missing readings from other nodes, if any.
     pub unasked: Option<String>,
-    /// The personal records that it lacks; none if they could not be counted.
+    /// The personal records missing from the backup; `None` if they could not be counted.
     pub personal: Option<PersonalGap>,
-    /// The damage that was found outside the log and the state, and skipped.
+    /// Descriptions of skipped corruption outside the decision log and the snapshot.
     pub damage: Vec<String>,
 }
 
-/// Backs the data folder of a node up into a new folder: everything that the node knows to be committed, and, if wanted, the
-/// readings of the whole port.
+/// Backs up a node's data directory into a new directory. Includes all entries that the node has seen committed and, if
+/// `with_readings` is set, the whole cluster's readings.
 ///
 /// # Errors
-/// When the node runs and does not answer, something in its folder is damaged, or the backup cannot be written.
+/// Fails if the node is running but unresponsive, its data is corrupt, or the backup cannot be written.
 pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn RunningNodes) -> anyhow::Result<Backup> {
     let (cluster, node) = owner(data_dir)?;
     ensure!(
@@ -216,7 +220,7 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
     };
     let made = made.await;
     if made.is_err() {
-        // Half a backup would only be in the way of the next try.
+        // Remove the partial backup, which would block a retry.
         let _ = std::fs::remove_dir_all(to);
     }
     made.with_context(|| format!("backing up {} to {}", data_dir.display(), to.display()))
@@ -231,7 +235,7 @@ fn owner(data_dir: &Path) -> anyhow::Result<(ClusterId, NodeId)> {
     })
 }
 
-/// Brings the snapshot in a data folder up to now. Returns whether its node runs.
+/// Brings the data directory's snapshot up to date. Returns whether its node is running.
 async fn write_down(
     data_dir: &Path,
     cluster: ClusterId,
@@ -248,7 +252,7 @@ async fn write_down(
     }
 }
 
-/// Makes a folder that only its owner can enter: a backup holds manifests, rulings and readings.
+/// Creates a directory with mode 0700, because a backup contains manifests, rulings and readings.
 fn make_private(folder: &Path) -> anyhow::Result<()> {
     let made = StdDisk.create_dir_all(folder);
     let made =
@@ -256,11 +260,11 @@ fn make_private(folder: &Path) -> anyhow::Result<()> {
     made.with_context(|| format!("creating {}", folder.display()))
 }
 
-/// Waits for a running node to fetch the personal records that it lacks, and mirrors the access logs of the others. Returns why that
-/// failed.
+/// Waits for a running node to fetch its missing personal records, and mirrors the other nodes' access logs. Returns a
+/// warning if mirroring fails.
 async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &dyn RunningNodes) -> Option<String> {
     if reader.ledger().holds(Rule::PersonalDataIsErasable) {
-        // The node's own count misses damage that it has not found yet, so the backup counts what it reads.
+        // Ignore the node's count, which omits undetected corruption. The backup counts the records as it reads them.
         nodes.missing_personal_records(node).await;
     }
     access_log::mirror(data_dir, node, nodes)
@@ -269,7 +273,7 @@ async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &d
         .map(access_log::incomplete)
 }
 
-/// Whether the folder of a node is in use, so that the node runs.
+/// Returns whether the error means that a running node has locked the data directory.
 fn is_in_use(error: &anyhow::Error) -> bool {
     matches!(
         error.downcast_ref(),
@@ -277,8 +281,8 @@ fn is_in_use(error: &anyhow::Error) -> bool {
     )
 }
 
-/// Copies the newest snapshot and the bundles before it, and checks the copy. A node that runs may still be writing the last of
-/// these bundles.
+/// Copies the newest snapshot and the bundles that it refers to, and verifies the copy. Retries for a running node,
+/// which may still be writing the last bundle.
 async fn copy_state(data_dir: &Path, to: &Path, runs: bool) -> anyhow::Result<()> {
     copy(&data_dir.join("meta/node"), to, "meta/node")?;
     let snapshot = newest_snapshot(data_dir)?;
@@ -298,13 +302,13 @@ async fn copy_state(data_dir: &Path, to: &Path, runs: bool) -> anyhow::Result<()
             tokio::time::sleep(LOOK).await;
             continue;
         }
-        // Named where it can be mended, if it was damaged before it was copied.
+        // If the source is corrupt, report that instead, because it is the source that needs repair.
         open(data_dir)?.verify()?;
         bail!("the copy differs from the original; check the system log for disk errors: {error}");
     }
 }
 
-/// Adds the readings to a copy of the state, if they are wanted, and writes its manifest.
+/// Adds the readings to the copied state if `nodes` is given, and writes the manifest.
 async fn take(
     data_dir: &Path,
     to: &Path,
@@ -316,7 +320,7 @@ async fn take(
         for name in names(&data_dir.join("blobs"))? {
             let path = format!("blobs/{name}");
             match copy(&data_dir.join(&path), to, &path) {
-                // The port's rules have just deleted it; what was left of it is elsewhere.
+                // Retention has just deleted this file, after moving its remaining readings elsewhere.
                 Err(error) if is_gone(&error) => {}
                 copied => copied?,
             }
@@ -336,7 +340,7 @@ async fn take(
     })
 }
 
-/// Makes a folder a backup of what is in it.
+/// Writes the manifest for the files in `to`, which completes the backup.
 fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: NodeId) -> anyhow::Result<Manifest> {
     let (size, root) = reader.head();
     let mut files = BTreeMap::new();
@@ -373,10 +377,10 @@ fn is_gone(error: &anyhow::Error) -> bool {
     cause.is_some_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-/// Checks a backup to its last byte: every file against the manifest, every leaf against the Merkle root.
+/// Verifies every file of a backup against the manifest, and every leaf against the Merkle root.
 ///
 /// # Errors
-/// The first file that is missing or damaged.
+/// Fails if a file is missing or corrupt.
 pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
     let (manifest, damage) = verify_restorable(from)?;
     ensure!(
@@ -427,10 +431,11 @@ fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
     Ok((manifest, damage))
 }
 
-/// Checks a backup like [`verify`], and counts its readings and personal records. Copies the latter to the temporary directory.
+/// Checks a backup like [`verify`], and counts its readings and personal records. Copies the personal records to the
+/// temporary directory to read them.
 ///
 /// # Errors
-/// As [`verify`].
+/// Fails in the same cases as [`verify`].
 pub fn check(from: &Path) -> anyhow::Result<Backup> {
     let (manifest, reader) = (verify(from)?, open(from)?);
     let (gap, damage) = personal::survey_backup(from, &reader).context("checking the personal data")?;
@@ -443,7 +448,7 @@ pub fn check(from: &Path) -> anyhow::Result<Backup> {
     })
 }
 
-/// Whether reading a backup failed because of its content, and not of a permission, a full disk or the network.
+/// Returns whether an error was caused by the backup's content, rather than by permissions, a full disk or the network.
 pub fn is_damage(error: &anyhow::Error) -> bool {
     use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
     let is_environment = |cause: &(dyn std::error::Error + 'static)| {
@@ -457,10 +462,10 @@ pub fn is_damage(error: &anyhow::Error) -> bool {
     !error.chain().any(is_environment)
 }
 
-/// Writes the data folder of the first node of a new cluster, which goes on where the backup ends.
+/// Restores a backup into the data directory of a new cluster's first node. The new cluster continues the backup's log.
 ///
 /// # Errors
-/// When the log, the state or a file of readings is damaged, or the folder is not empty.
+/// Fails if the log, the snapshot or a readings file is corrupt, or `data_dir` is not empty.
 pub fn restore(
     from: &Path,
     data_dir: &Path,
@@ -486,7 +491,7 @@ pub fn restore(
         personal::gap_of_restored(data_dir, &reader)
     });
     if written.is_err() {
-        // Half a folder would look like a node that lost its data.
+        // Remove the partial directory, which would look like a node that lost its data.
         let _ = std::fs::remove_dir_all(data_dir);
     }
     written.map(|personal| Backup {
@@ -498,7 +503,7 @@ pub fn restore(
     })
 }
 
-/// Returns what had to be salvaged.
+/// Writes the restored data directory. Returns a warning if personal data had to be salvaged.
 fn write(
     from: &Path,
     data_dir: &Path,
@@ -522,18 +527,18 @@ fn write(
     Ok(salvaged)
 }
 
-/// Writes the data folder of the first node of a new, empty cluster. Unlike `cluster.bootstrap`, this cannot happen a second time when
-/// the folder is lost.
+/// Creates the data directory for the first node of a new, empty cluster. Unlike `cluster.bootstrap`, this does not
+/// bootstrap again if the directory is later lost.
 ///
 /// # Errors
-/// When the folder is not empty or cannot be written.
+/// Fails if the directory is not empty or cannot be written.
 pub fn first_folder(data_dir: &Path, cluster: ClusterId, node: NodeId, address: &str) -> anyhow::Result<()> {
     ensure!(is_free(data_dir)?, "{} is not empty; move it away", data_dir.display());
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     Ok(HistoryWriter::create(&settings(data_dir, cluster, node))?.finish(&Ledger::new(), members)?)
 }
 
-/// Has a stopped node take a snapshot of everything that it knows to be committed. It talks to nobody meanwhile.
+/// Opens a stopped node without network access and snapshots all entries that it has seen committed.
 async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
     let nobody: Connector = Arc::new(|_, _| Endpoint::from_static("http://0.0.0.0:0").connect_lazy());
     let consensus = Consensus::open(settings, nobody)
@@ -544,7 +549,7 @@ async fn bring_to_the_end(settings: Settings) -> anyhow::Result<()> {
             bail!("--data-dir: the node has not been part of a cluster yet; there is nothing to back up");
         }
         loop {
-            // A cluster of one elects itself meanwhile, and then there is more.
+            // A single-node cluster may elect itself meanwhile and commit more entries.
             consensus
                 .snapshot()
                 .await
@@ -565,14 +570,14 @@ fn settings(data_dir: &Path, cluster: ClusterId, node: NodeId) -> Settings {
 }
 
 fn open(folder: &Path) -> anyhow::Result<HistoryReader> {
-    // A short log has no bundle yet, and not every way of copying keeps an empty folder.
+    // A short log has no bundles yet, and some copy tools drop empty directories.
     StdDisk
         .create_dir_all(&folder.join("tlog"))
         .with_context(|| format!("creating {}", folder.join("tlog").display()))?;
     HistoryReader::open(Arc::new(StdDisk), folder).with_context(|| format!("reading {}", folder.display()))
 }
 
-/// Whether a folder does not exist or holds nothing.
+/// Returns whether a directory is absent or empty.
 fn is_free(folder: &Path) -> anyhow::Result<bool> {
     if !folder.exists() {
         return Ok(true);
@@ -581,7 +586,7 @@ fn is_free(folder: &Path) -> anyhow::Result<bool> {
     Ok(names(folder)?.iter().all(|name| name == "lost+found"))
 }
 
-/// What is in a folder, in order; nothing if it does not exist.
+/// Returns the sorted names in a directory, or an empty list if it does not exist.
 fn names(folder: &Path) -> anyhow::Result<Vec<String>> {
     if !folder.exists() {
         return Ok(Vec::new());
@@ -604,7 +609,7 @@ fn newest_snapshot(data_dir: &Path) -> anyhow::Result<String> {
     Ok(name)
 }
 
-/// The content of a file; nothing if it does not exist.
+/// Reads a file, treating a missing file as empty.
 fn read_or_empty(path: &Path) -> anyhow::Result<Vec<u8>> {
     match std::fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -612,7 +617,7 @@ fn read_or_empty(path: &Path) -> anyhow::Result<Vec<u8>> {
     }
 }
 
-/// Length and digest of a file.
+/// Computes a file's length and digest.
 fn entry_of(path: &Path) -> anyhow::Result<FileEntry> {
     let content = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     Ok(FileEntry {

@@ -1,4 +1,4 @@
-//! The port's clock, read from the machine's.
+//! Derives port time, which may run faster in a simulation, from the system clock.
 
 use std::fmt;
 use std::sync::Arc;
@@ -7,40 +7,40 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;
 
-/// Real time, milliseconds since 1970-01-01T00:00:00Z.
+/// Returns the system time in milliseconds since 1970-01-01T00:00:00Z.
 pub fn unix_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A clock on the wall: milliseconds since 1970-01-01T00:00:00Z, as the machine believes.
+/// A source of wall-clock time, in milliseconds since 1970-01-01T00:00:00Z.
 pub type WallClock = Arc<dyn Fn() -> u64 + Send + Sync>;
 
-/// The port's clock of this process.
+/// This process's source of port time.
 #[derive(Clone)]
 pub struct PortTime {
-    /// How port time follows from real time.
+    /// The mapping from real time to port time.
     pub rate: PortClock,
     wall: WallClock,
 }
 
 impl PortTime {
-    /// By the clock of the machine.
+    /// Creates a clock based on the system time.
     pub fn new(rate: PortClock) -> Self {
         Self::by(rate, Arc::new(unix_ms))
     }
 
-    /// By another clock.
+    /// Creates a clock based on a custom wall clock.
     pub fn by(rate: PortClock, wall: WallClock) -> Self {
         Self { rate, wall }
     }
 
-    /// Now, in port time.
+    /// Returns the current port time.
     pub fn now(&self) -> Timestamp {
         self.rate.port_time(self.unix_ms())
     }
 
-    /// Now, in real time, milliseconds since 1970-01-01T00:00:00Z.
+    /// Returns the current real time in milliseconds since 1970-01-01T00:00:00Z.
     pub fn unix_ms(&self) -> u64 {
         (self.wall)()
     }

@@ -35,7 +35,8 @@ pub struct Shown {
 }
 
 impl Shown {
-    /// How many milliseconds the sampled clock is ahead of one that reads `unix_ms` now, assuming it has not been set since.
+    /// Returns how many milliseconds the sampled clock is ahead of a clock that now reads `unix_ms`, assuming that the
+    /// sampled clock has not jumped since.
     pub fn ahead_of(&self, unix_ms: u64) -> i64 {
         let elapsed = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
         let now = i64::try_from(self.unix_ms.saturating_add(elapsed)).unwrap_or(i64::MAX);
@@ -54,7 +55,7 @@ pub struct Stamps {
 }
 
 impl Stamps {
-    /// A clock that was not compared yet.
+    /// Creates a clock that is untrusted until a comparison succeeds.
     pub fn new(port_time: PortTime) -> Self {
         Self {
             port_time,
@@ -75,8 +76,8 @@ impl Stamps {
         trusted.is_some_and(|sample| sample.ahead_of(unix_ms).unsigned_abs() <= JUMP_MS)
     }
 
-    /// Compares this clock with those of other voters. `voters`: their total, this node included. `log`: the log's last
-    /// timestamp. `waited`: the wait for further responses has timed out.
+    /// Compares this clock with those of the other voters. `voters` counts all voters, including this node. `log_time`
+    /// is the log's last timestamp, and `timed_out` means that the wait for further responses is over.
     pub fn compare(&self, voters: usize, others: &[Shown], log: Timestamp, waited: bool) -> Standing {
         let unix_ms = self.port_time.unix_ms();
         let others: Vec<i64> = others.iter().map(|other| other.ahead_of(unix_ms)).collect();
@@ -133,7 +134,8 @@ fn agree(one: i64, other: i64) -> bool {
     one.abs_diff(other) <= CLOCK_OFF_MS
 }
 
-/// Decides by a quorum of voters whose clocks agree. `others`: how far their clocks are ahead of this one.
+/// Compares this clock with a quorum of voters whose clocks agree. `others` holds the other clocks' offsets from this
+/// one, positive if ahead.
 fn compare(voters: usize, others: &[i64]) -> Standing {
     let clocks = || once(0).chain(others.iter().copied());
     let has_quorum = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;

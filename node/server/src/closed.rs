@@ -1,4 +1,4 @@
-//! Inspections as their events tell them: closed ones are in the decision log alone, and are rebuilt from it.
+//! Rebuilds inspections from their events. Closed inspections exist only in the decision log, not in the ledger.
 
 use std::sync::Arc;
 
@@ -12,24 +12,25 @@ use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::retention::{DeletionRule, Fate};
 use portcullis_domain::scan::Scan;
 
-/// The most events of one inspection. With at most 256 pieces of evidence and a few passes an ordinary one has some ten.
+/// Maximum number of events read for one inspection. An inspection has at most 256 pieces of evidence and a few passes,
+/// and typically about ten events.
 const COURSE_MAX: usize = 10_000;
 
-/// All events of an inspection: entry and leaf, ascending.
+/// All events of an inspection as (entry number, encoded leaf), in log order.
 pub type Course = Vec<(u64, Bytes)>;
 
-/// Why the events of an inspection cannot be told.
+/// An error loading an inspection's events.
 #[derive(Debug, thiserror::Error)]
 pub enum CourseError {
     /// The log or its index cannot be read now.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// They are not what they should be.
+    /// The events are corrupt, inconsistent or too numerous.
     #[error("{0}")]
     Damaged(String),
 }
 
-/// All events of an inspection, open or closed, oldest first; none if there is no such inspection.
+/// Loads all events of an open or closed inspection, oldest first. Returns an empty list for an unknown inspection.
 pub async fn course(consensus: &Consensus, no: InspectionNo) -> Result<Course, CourseError> {
     let entries = consensus.entries_of_inspection(no, 0, COURSE_MAX + 1).await?;
     if entries.len() > COURSE_MAX {
@@ -45,7 +46,7 @@ pub async fn course(consensus: &Consensus, no: InspectionNo) -> Result<Course, C
     Ok(course)
 }
 
-/// An inspection that need not be in the ledger any more, with its events; none if there is no such inspection.
+/// Rebuilds an open or closed inspection and returns it with its events, or `None` if it does not exist.
 pub async fn read(consensus: &Consensus, no: InspectionNo) -> Result<Option<(Inspection, Course)>, CourseError> {
     let course = course(consensus, no).await?;
     if course.is_empty() {
@@ -54,7 +55,7 @@ pub async fn read(consensus: &Consensus, no: InspectionNo) -> Result<Option<(Ins
     Ok(Some((replay(no, &course)?, course)))
 }
 
-/// An inspection as it was after these events, which start with its first.
+/// Rebuilds an inspection from `events`, which must start with its first event.
 pub(crate) fn replay(no: InspectionNo, course: &[(u64, Bytes)]) -> Result<Inspection, CourseError> {
     let damaged = |why: String| CourseError::Damaged(format!("the log about {no}: {why}"));
     let mut leaves = Vec::with_capacity(course.len());
@@ -65,7 +66,8 @@ pub(crate) fn replay(no: InspectionNo, course: &[(u64, Bytes)]) -> Result<Inspec
     rebuild(leaves).map_err(|error| damaged(error.to_string()))
 }
 
-/// Every revision and analysis of an inspection's scans: the position of its event, the scan, and the raw readings that it names.
+/// Returns every revision and analysis of an inspection's scans as (index in `events`, scan, digests of its raw
+/// readings).
 pub(crate) fn logged_scans(course: &Course) -> Vec<(usize, Arc<Scan>, Vec<Digest>)> {
     let scans = course.iter().enumerate().filter_map(|(at, (_, leaf))| {
         let event = codec::from_bytes::<Leaf>(leaf).ok()?.event;
@@ -79,22 +81,22 @@ pub(crate) fn logged_scans(course: &Course) -> Vec<(usize, Arc<Scan>, Vec<Digest
     scans.collect()
 }
 
-/// What took the readings of an inspection from the nodes' disks.
+/// The deletion of an inspection's readings from the nodes' disks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deletion {
-    /// The entry of the log that says so.
+    /// The log entry that records the deletion.
     pub entry: u64,
-    /// What had become of the container.
+    /// The container's final outcome.
     pub fate: Fate,
-    /// By which rule.
+    /// The retention rule that triggered the deletion.
     pub rule: DeletionRule,
-    /// They are in the port's archive.
+    /// Whether the readings were archived first.
     pub archived: bool,
 }
 
-/// How the readings of an inspection were deleted; none if they are kept.
+/// Returns the deletion of an inspection's readings, or `None` if they are still retained.
 pub fn deletion(course: &Course) -> Option<Deletion> {
-    // Not always the last entry: an examination record can be corrected at any time.
+    // The deletion is not always the last entry, because an examination record can be corrected at any time.
     course
         .iter()
         .rev()

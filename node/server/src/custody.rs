@@ -1,6 +1,8 @@
-//! Finds the terminal that had a container at an entry of the log, for readers that are limited to terminals.
+//! Determines which terminal had custody of a container at a given log entry, to filter events for terminal-scoped
+//! readers.
 //!
-//! A failed lookup is an error and never a withheld event: that event could be the hold of an own container.
+//! A failed lookup returns an error instead of hiding the event, which could be a hold on one of the reader's own
+//! containers.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +15,12 @@ use portcullis_wire::reader::{Custody, Reader, Whereabouts, container_of};
 
 use crate::closed::CourseError;
 
-/// Encodes events for a reader. It serves one entry, or a stream that shows it every entry with [`Self::advance`].
+/// Encodes events for a reader. Use it for a single entry, or for a stream by passing every entry to [`Self::advance`].
 pub(crate) struct CustodyTracker {
     consensus: Consensus,
-    /// The open inspections that were looked up, as of the current entry.
+    /// Cached custody of open inspections, as of the current entry.
     open: BTreeMap<InspectionNo, Whereabouts>,
-    /// Those among them that the current entry closes.
+    /// The cached inspections that the current entry closes.
     closing: Vec<InspectionNo>,
 }
 
@@ -31,7 +33,7 @@ impl CustodyTracker {
         }
     }
 
-    /// Makes an entry the current one: the next one, or the same one again.
+    /// Moves to `entry`, which must be the current entry or the next one.
     pub(crate) fn advance(&mut self, entry: EntryNo, event: &Event) {
         for no in self.closing.drain(..) {
             self.open.remove(&no);
@@ -47,7 +49,7 @@ impl CustodyTracker {
         }
     }
 
-    /// Writes as much of the current entry as a reader may know.
+    /// Encodes the current entry, redacted according to the reader's permissions.
     pub(crate) async fn encode(
         &mut self,
         reader: &Reader,

@@ -1,5 +1,5 @@
-//! On the leader: the daily check for lasting disparities, and the fairness check of candidate policies. It reads the search
-//! index only when one of them is due, and keeps nothing between terms.
+//! A leader task that checks daily for lasting disparities, and checks candidate policies for fairness. It queries the
+//! search index only when a check is due, and holds no state across Raft terms.
 
 use std::time::Duration;
 
@@ -19,12 +19,12 @@ use crate::clock::PortTime;
 use crate::search::{QueryError, SearchIndex};
 use crate::tasks::{self, while_leader};
 
-/// How often the leader looks whether a check is due.
 const POLL: Duration = Duration::from_secs(2);
-/// The pause after a failed check, so that waiting for an index that lags does not hurry it at the cost of commits.
+/// Backoff after a failed check. Waiting on a lagging index speeds up indexing at the expense of commits, so retries
+/// must be infrequent.
 const RETRY: Duration = Duration::from_secs(20);
 
-/// Works whenever this node leads, until `stop`.
+/// Runs the checks whenever this node is the leader, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, index: SearchIndex, port_time: PortTime, stop: CancellationToken) {
     let (consensus, index, port_time) = (&consensus, &index, &port_time);
     while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {

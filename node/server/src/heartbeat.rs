@@ -1,4 +1,5 @@
-//! Heartbeats between nodes, outside Raft: who is there, how far its log is, whether its roots and its clock agree.
+//! Node-to-node heartbeats outside Raft. They track each peer's liveness and log position, and detect log divergence
+//! and clock skew.
 
 mod clocks;
 mod health;
@@ -41,35 +42,36 @@ use crate::store_health::StoreHealth;
 use crate::succession::{self, Succession};
 use crate::tasks::{Tasks, supervise};
 
-/// What the last heartbeat of a node said.
+/// The latest heartbeat received from a node.
 #[derive(Debug, Clone)]
 pub struct Heard {
-    /// When it came.
+    /// The time of receipt.
     pub at: Instant,
-    /// What it said.
+    /// The heartbeat's content.
     pub heartbeat: Heartbeat,
-    /// It cannot be reached, and its log stands still.
+    /// The node sends heartbeats, but is unreachable and its log is not advancing.
     deaf: bool,
 }
 
-/// What is known of the other nodes from their heartbeats and from their answers to ours.
+/// Peer state, collected from incoming heartbeats and from responses to outgoing ones.
 #[derive(Debug, Default)]
 struct Table {
     heard: BTreeMap<NodeId, Heard>,
     answered: BTreeMap<NodeId, Answered>,
     differing: BTreeMap<NodeId, u64>,
     lag: health::Lag,
-    /// On a standby: when the leader had nothing that this node lacks now.
+    /// On a standby: for each kind of data, the time up to which this node has replicated everything that the leader
+    /// had.
     replicated: BTreeMap<standby::Data, Instant>,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct Answered {
-    /// Its clock, and when it answered.
+    /// The peer's clock, sampled when it responded.
     clock: Shown,
 }
 
-/// Sends, takes in and judges heartbeats.
+/// Sends and receives heartbeats, and runs the failure detector.
 #[derive(Clone)]
 pub struct Heartbeats {
     inner: Arc<Inner>,
@@ -105,43 +107,43 @@ struct Inner {
     stores: StoreHealth,
 }
 
-/// Who this node is, for its heartbeats.
+/// The local node's identity and the data sources for its heartbeats.
 #[derive(Debug, Clone)]
 pub struct Sender {
     /// The cluster.
     pub cluster: ClusterId,
     /// The node.
     pub node: NodeId,
-    /// Its process.
+    /// The boot ID of this process.
     pub boot: BootId,
-    /// Where it is reached.
+    /// The advertised address.
     pub address: String,
-    /// Where it listens.
+    /// The listen address.
     pub listens_on: String,
     /// Relative capacity.
     pub capacity: u32,
-    /// How often it sends, and what counts as silence.
+    /// The heartbeat interval and failure detection timeouts.
     pub timing: LivenessSection,
-    /// The port's clock here.
+    /// This node's source of port time.
     pub port_time: PortTime,
-    /// The same clock for the log, which it may stamp when it is right.
+    /// The same clock with a skew guard, for timestamping log entries.
     pub stamps: Stamps,
-    /// Memory that the process has resident, bytes.
+    /// Returns the process's resident memory in bytes.
     pub memory: fn() -> u64,
-    /// The disk of its data folder.
+    /// Free and total space on the data directory's disk.
     pub space: watch::Receiver<Space>,
-    /// How many devices are attached here.
+    /// Number of devices attached to this node.
     pub devices: Arc<AtomicU32>,
-    /// Its certificate, if it has one.
+    /// The node's TLS identity, if any.
     pub identity: Option<Identity>,
-    /// The archive, if it knows one.
+    /// The archive, if one is configured.
     pub archive: Option<Archive>,
-    /// The clusters that it has superseded.
+    /// The clusters that this cluster has superseded.
     pub(crate) succession: Succession,
 }
 
 impl Heartbeats {
-    /// Starts sending to the neighbours until `stop`.
+    /// Starts the heartbeat senders and the failure detector, which run until `stop` is cancelled.
     pub fn start(
         me: Sender,
         neighbours: watch::Receiver<Neighbours>,
@@ -194,22 +196,23 @@ impl Heartbeats {
         heartbeats
     }
 
-    /// Whether a majority, this node included, has answered lately.
+    /// Watches whether a quorum, including this node, has responded recently.
     pub fn quorum(&self) -> watch::Receiver<bool> {
         self.inner.quorum.subscribe()
     }
 
-    /// Whether this node learns what the cluster decides: it has a quorum, and leads or is reached by another node.
+    /// Watches whether this node receives cluster updates: it has a quorum, and is either the leader or reachable by a
+    /// peer.
     pub fn in_touch(&self) -> watch::Receiver<bool> {
         self.inner.in_touch.subscribe()
     }
 
-    /// The last heartbeat of another node.
+    /// Returns the latest heartbeat received from another node.
     pub fn heard(&self, node: NodeId) -> Option<Heard> {
         self.table().heard.get(&node).cloned()
     }
 
-    /// The newest heartbeat of a node, this one included.
+    /// Returns a node's latest heartbeat, or a fresh one for this node.
     pub fn latest(&self, node: NodeId) -> Option<Heartbeat> {
         match node == self.inner.node {
             true => Some(self.own()),
@@ -217,7 +220,8 @@ impl Heartbeats {
         }
     }
 
-    /// The other voter that was heard of last, if it was lately; one with a wrong clock or certificate, or that is drained, only if there is no other.
+    /// Picks the live voter, other than this node, with the most recent heartbeat. A voter that is drained or has a bad
+    /// clock or certificate is chosen only as a last resort.
     pub fn freshest(&self) -> Option<NodeId> {
         let view = self.inner.consensus.view();
         let voters = self.inner.neighbours.borrow().voters.clone();
@@ -238,7 +242,7 @@ impl Heartbeats {
         successors.max().map(|best| best.node)
     }
 
-    /// Whether a node has been heard of lately; this one always has.
+    /// Returns whether a node has sent a heartbeat recently. Always true for this node.
     pub fn is_up(&self, node: NodeId) -> bool {
         let heard = || {
             let at = self.table().heard.get(&node).map(|heard| heard.at);
@@ -247,12 +251,12 @@ impl Heartbeats {
         node == self.inner.node || heard()
     }
 
-    /// Whether a node speaks but gets no log, so that no majority can count on it.
+    /// Returns whether a node sends heartbeats but receives no log entries, so that it cannot count towards a quorum.
     pub fn is_deaf(&self, node: NodeId) -> bool {
         self.table().heard.get(&node).is_some_and(|heard| heard.deaf)
     }
 
-    /// Whether a node has answered lately where it is dialled; this one always does.
+    /// Returns whether a node has recently responded at the address that this node dials. Always true for this node.
     pub fn answers(&self, node: NodeId) -> bool {
         let table = self.table();
         let answered = table.answered.get(&node);
@@ -264,7 +268,7 @@ impl Heartbeats {
         self.inner.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// This node's own heartbeat.
+    /// Builds this node's current heartbeat.
     pub fn own(&self) -> Heartbeat {
         let inner = &self.inner;
         let view = inner.consensus.view();
@@ -317,7 +321,7 @@ impl Heartbeats {
         connector: Connector,
         stop: CancellationToken,
     ) {
-        // After a panic, the senders end with this run.
+        // Cancel the per-peer senders when this task ends, even by a panic.
         let run = stop.child_token();
         let _ends_senders = run.clone().drop_guard();
         let mut senders = PerNeighbour::new(&run);
@@ -377,7 +381,7 @@ impl Heartbeats {
                         self.inner.consensus.stop_for(reason);
                         return;
                     }
-                    // Silence is normal while a node is away; a refusal is a mistake in a configuration.
+                    // Connection errors are normal while a node is down, but a rejection indicates misconfiguration.
                     let mistaken = matches!(status.code(), Code::FailedPrecondition | Code::InvalidArgument);
                     if mistaken && refusal.as_deref() != Some(status.message()) {
                         tracing::warn!(%to, why = status.message(), "the heartbeat was rejected");
@@ -391,7 +395,7 @@ impl Heartbeats {
             let Ok(answer) = decode_heartbeat_answer(response.into_inner()) else {
                 continue;
             };
-            // Whoever has moved here is no word of the one that is dialled.
+            // Ignore responses from a different node that has taken over this address.
             if answer.node != to {
                 continue;
             }
@@ -402,13 +406,13 @@ impl Heartbeats {
         }
     }
 
-    /// How many voters answer, this node included, and how many there are.
+    /// Returns the number of responding voters, including this node, and the total number of voters.
     pub fn voters_that_answer(&self) -> (usize, usize) {
         let voters = self.inner.neighbours.borrow().voters.clone();
         (voters.iter().filter(|node| self.answers(**node)).count(), voters.len())
     }
 
-    /// Counts who answered lately.
+    /// Recomputes the quorum and connectivity flags from recent heartbeats and responses.
     fn count(&self) {
         let (there, voters) = self.voters_that_answer();
         let has = rules::is_quorum(there, voters);
@@ -420,7 +424,7 @@ impl Heartbeats {
         }
     }
 
-    /// Notices silence, a clock that is off, and a log that differs from the majority's.
+    /// Periodically checks for unresponsive peers, clock skew, and divergence from the majority's log.
     async fn judge(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(self.inner.timing.beat);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -445,15 +449,15 @@ impl Heartbeats {
         }
     }
 
-    /// A line when another node falls silent, and one when it is back. `answered`: who did at the last look.
+    /// Logs when a peer stops or resumes responding. `was_responding` holds each peer's state at the previous check.
     fn say_who_answers(&self, answered: &mut BTreeMap<NodeId, bool>) {
         let others = self.inner.neighbours.borrow().others.clone();
         answered.retain(|node, _| others.contains_key(node));
         for (node, address) in others {
             let answers = self.answers(node);
             match (answered.insert(node, answers), answers) {
-                (Some(true), false) => tracing::warn!(%node, address, "a node does not answer any more"),
-                (Some(false), true) => tracing::info!(%node, address, "a node answers"),
+                (Some(true), false) => tracing::warn!(%node, address, "a node stopped responding"),
+                (Some(false), true) => tracing::info!(%node, address, "a node is responding"),
                 _ => {}
             }
         }
@@ -526,8 +530,8 @@ impl HeartbeatService for Heartbeats {
     }
 }
 
-/// Why a node that is answered so must not go on: it was removed, its id belongs to another folder, or its program does not know
-/// the rules that hold.
+/// Returns the message if a rejection means that this node must stop: it was removed, its ID is bound to another data
+/// directory, or its binary is too old for the cluster version.
 fn turned_away(status: &Status) -> Option<String> {
     let details = status.get_error_details();
     let reason = &details.error_info()?.reason;

@@ -1,4 +1,5 @@
-//! What the port's rules no longer keep: the decision log says whose readings, and each node deletes what it has of them.
+//! Enforces the retention rules: the decision log names the inspections whose readings have expired, and each node
+//! deletes its copies.
 
 use std::collections::HashSet;
 
@@ -11,25 +12,25 @@ use super::progress::Progress;
 use crate::catch_up::entries::read_entries;
 use crate::errors::ReadError;
 
-/// Entries that are looked through at once.
+/// Log entries scanned in one step.
 const ENTRIES: usize = 4096;
 
 impl Readings {
-    /// Goes on through the log to the next entry that deletes readings, and does what it says; or over some thousand others.
+    /// Scans one batch of log entries, stopping after it has applied the first deletion.
     pub(super) async fn delete_some(&self, progress: &mut Progress) -> Result<(), ReadError> {
         let size = self.0.fetcher.replica.ledger.checkpoint().log_size;
         if !self.deletes() {
-            // A deletion that comes now comes after this entry.
+            // `size` was read first, so a concurrent deletion is logged after it and is not skipped.
             progress.deleted = size;
             return Ok(());
         }
         for (entry, leaf) in read_entries(&self.0.fetcher, progress.deleted, ENTRIES).await? {
-            // What cannot be read is told by whoever looks for missing readings.
+            // Undecodable entries are reported by the scan for missing readings.
             if let Ok(Some(Mention::Deleted { inspections, .. })) = mentioned(&leaf) {
                 let removed = self.delete(&inspections).await?;
                 if removed > 0 {
                     let containers = inspections.len();
-                    tracing::info!(readings = removed, containers, "deleted by the port's rules");
+                    tracing::info!(readings = removed, containers, "deleted readings under the retention rules");
                 }
                 if progress.layout.nodes().len() < COPIES {
                     progress.alone = progress.alone.saturating_sub(removed);
@@ -42,7 +43,8 @@ impl Readings {
         Ok(())
     }
 
-    /// Whether the readings of an inspection were deleted: nothing about an inspection comes after that.
+    /// Returns whether an inspection's readings were deleted. Assumes that a deletion is the inspection's last log
+    /// entry.
     pub(super) async fn is_deleted(&self, inspection: InspectionNo) -> Result<bool, ReadError> {
         if !self.deletes() {
             return Ok(false);
@@ -53,7 +55,7 @@ impl Readings {
         }
     }
 
-    /// Leaves out what was deleted.
+    /// Filters out the readings that were deleted.
     pub(super) async fn not_deleted(
         &self,
         readings: Vec<(InspectionNo, Digest)>,
@@ -77,7 +79,7 @@ impl Readings {
         self.0.fetcher.replica.ledger.read(Ledger::has_deleted_readings)
     }
 
-    /// Deletes what is here of the readings of inspections, and says how many that were.
+    /// Deletes the local copies of the inspections' readings and returns how many were removed.
     async fn delete(&self, inspections: &[InspectionNo]) -> Result<u64, ReadError> {
         let mut gone: HashSet<Digest> = HashSet::new();
         for inspection in inspections {

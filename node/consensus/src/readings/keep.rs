@@ -1,4 +1,4 @@
-//! New readings: on enough nodes' disks before anybody is told that they are kept.
+//! Replicates new readings to enough nodes' disks before the write is acknowledged.
 
 use std::time::Duration;
 
@@ -16,15 +16,15 @@ use tokio::time::sleep;
 use super::Readings;
 use crate::network::peers::{PIECE_BYTES, TrafficClass};
 
-/// A node that has not kept readings by then gets company: one more node is asked to. Long enough that a machine which is only
-/// busy does not get more to do for it.
+/// If no replica responds within this time, the readings are also sent to one more node. Long enough that a merely busy
+/// machine does not get extra load.
 const SLOW: Duration = Duration::from_secs(2);
-/// How long one node may be silent.
+/// Maximum time without progress on a transfer to one node.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Readings {
-    /// Keeps readings of an inspection on as many nodes and in as many zones as there should be: on those that they belong on, or
-    /// those that stand in for them. Nodes that are down do not count.
+    /// Stores an inspection's readings on the required number of nodes and zones, using the preferred nodes or else
+    /// fallbacks. Nodes that are down do not count towards the requirement.
     pub(crate) async fn keep(&self, inspection: InspectionNo, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
         if blobs.is_empty() {
             return Ok(());
@@ -32,7 +32,7 @@ impl Readings {
         let (layout, ledger) = (self.layout(), &self.0.fetcher.replica.ledger);
         let mut up = ledger.read(|ledger| layout.only(|node| ledger.node(node).is_some_and(|record| record.up)));
         if up.copies() == 0 {
-            // A cluster that knows no such node yet, or is being upgraded.
+            // The cluster has no eligible node registered yet, or is being upgraded.
             up = Layout::without_zones(vec![self.0.me]);
         }
         let wanted = up.copies();
@@ -59,7 +59,7 @@ impl Readings {
                         return Ok(());
                     }
                     if asked.is_empty() {
-                        // A stand-in was of the same zone.
+                        // A fallback node was in a zone that already has a copy.
                         asked.extend(next.next().map(|node| self.keep_on(node, &blobs)));
                     }
                 }
@@ -70,7 +70,7 @@ impl Readings {
                 None => {
                     let (count, said) = (kept.len(), said.join("; "));
                     return Err(format!(
-                        "{count} nodes have them, and {wanted} in different zones should: {said}"
+                        "stored on {count} nodes, but {wanted} in different zones are required: {said}"
                     ));
                 }
             }
@@ -85,7 +85,7 @@ impl Readings {
         kept.map(|()| node).map_err(|why| format!("{node}: {why}"))
     }
 
-    /// Keeps them on this node's disk.
+    /// Stores readings on this node's disk.
     pub(crate) async fn keep_here(&self, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
         let replica = &self.0.fetcher.replica;
         if replica.ledger.read(|ledger| ledger.holds(Rule::ImagesTakeLessRoom)) {
@@ -95,7 +95,7 @@ impl Readings {
         self.0.blobs.put(blocking, &self.0.tasks, blobs).await
     }
 
-    /// Has another node keep them.
+    /// Sends readings to another node for storage.
     async fn send(&self, to: NodeId, blobs: Vec<(Digest, Bytes)>) -> Result<(), String> {
         let peers = &self.0.fetcher.peers;
         let address = peers.address_of(to.0).ok_or("it is not a member")?;
@@ -110,7 +110,7 @@ impl Readings {
     }
 }
 
-/// A reading as it goes over the wire: the first piece says which it is and how long.
+/// Splits a reading into wire messages. Only the first carries the digest and the total length.
 fn pieces((digest, mut content): (Digest, Bytes)) -> impl Iterator<Item = pb::ReadingPiece> {
     let mut head = Some((digest, content.len()));
     std::iter::from_fn(move || {

@@ -1,4 +1,4 @@
-//! Readings that no node has. They are remembered, so that an operator can import them and the count goes down again.
+//! Tracks readings that no node has, so that an operator can import them and the lost count drops again.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -9,9 +9,10 @@ use portcullis_domain::id::{Digest, InspectionNo};
 use super::Readings;
 use super::progress::Progress;
 
-/// Lost readings that are listed, and checked again, at a time.
+/// Number of lost readings listed or rechecked at a time.
 pub(crate) const PAGE: usize = 2_000;
-/// More are counted and not remembered, 40 bytes each. They are found again once these are back.
+/// Bounds the map of lost readings, at 40 bytes each. Further losses are only counted, and are rediscovered once the
+/// tracked readings are restored.
 const REMEMBERED_MAX: usize = 1_000_000;
 
 impl Readings {
@@ -19,7 +20,7 @@ impl Readings {
         self.0.lost.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a reading as lost, once.
+    /// Counts a reading as lost, unless it is already tracked.
     pub(super) fn count_lost(&self, progress: &mut Progress, inspection: InspectionNo, digest: Digest) {
         let mut lost = self.lost();
         if lost.len() >= REMEMBERED_MAX || lost.insert(digest, inspection).is_none() {
@@ -27,7 +28,7 @@ impl Readings {
         }
     }
 
-    /// The next lost readings after a digest.
+    /// Returns the page of lost readings that follows the digest `after`.
     pub(crate) fn lost_page(&self, after: Option<Digest>) -> Vec<(Digest, InspectionNo)> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let lost = self.lost();
@@ -37,7 +38,8 @@ impl Readings {
             .collect()
     }
 
-    /// Stops counting those of the next page that are here again, or that the port's rules have deleted. Returns where to go on.
+    /// Rechecks one page of lost readings, and drops those that are present again or were deleted under the retention
+    /// rules. Returns the cursor for the next page.
     pub(super) async fn forget_found(&self, progress: &mut Progress, after: Option<Digest>) -> Option<Digest> {
         let page = self.lost_page(after);
         let last = page.last()?.0;

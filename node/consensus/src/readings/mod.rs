@@ -1,18 +1,18 @@
-//! The raw readings behind conclusions, each on the disks of two or more nodes.
+//! Replicated storage for the raw readings that conclusions are based on. Each reading is stored on two or more nodes.
 //!
-//! Which ones is a rule of the domain ([`Layout`]) that every node follows by itself. New readings are there before the evidence
-//! that names them is recorded. What a node has to have and lacks, because another one was lost, joined or was away, it finds in
-//! the decision log and copies from whoever has it.
+//! Every node computes the placement independently from the domain's [`Layout`]. New readings are replicated before the
+//! evidence that refers to them is recorded. After a node is lost, joins or was offline, each node scans the decision
+//! log for assigned readings that it lacks and copies them from its peers.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `mod` | reading them back, from here or elsewhere |
-//! | `keep` | new ones, on the nodes that they belong on |
-//! | `copying` | old ones that belong here and are missing |
-//! | `deleting` | what the port's rules no longer keep |
-//! | `lost` | what no node has, until it is imported |
-//! | `progress` | how far copying is, across restarts |
-//! | `repair` | readings that were here and are damaged or gone |
+//! | `mod` | reads from the local disk or a peer |
+//! | `replicate` | stores new readings on their assigned nodes |
+//! | `copying` | fetches older readings that are assigned to this node but missing |
+//! | `deleting` | enforces the retention rules |
+//! | `lost` | tracks readings that no node has, until they are imported |
+//! | `progress` | persists the copy task's progress across restarts |
+//! | `repair` | finds local readings that are corrupt or have disappeared |
 
 mod copying;
 mod deleting;
@@ -42,24 +42,24 @@ use crate::storage::disk::Disk;
 
 pub(crate) use self::lost::PAGE as LOST_PAGE;
 
-/// How far a node is with the readings that it has to have.
+/// Replication status of the readings assigned to a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Copies {
-    /// The nodes on which readings are kept, as this one sees it.
+    /// The nodes that store readings, in this node's view.
     pub keepers: Vec<NodeId>,
-    /// Entries of the decision log that were looked through for readings that belong here.
+    /// Number of decision log entries scanned for readings assigned to this node.
     pub checked: u64,
-    /// Entries whose deletions were carried out here.
+    /// Number of log entries up to which deletions have been applied locally.
     pub deleted: u64,
-    /// Of those that belong here, so many are still to be copied.
+    /// Number of assigned readings that still have to be copied.
     pub missing: u64,
-    /// So many are here alone, because no other node keeps readings.
+    /// Number of readings whose only copy is on this node, because no other node stores readings.
     pub alone: u64,
-    /// So many are on no node any more. Of the nodes that each belongs on, the first counts it.
+    /// Number of readings that no node has any more. Each is counted only by the first node that it is assigned to.
     pub lost: u64,
 }
 
-/// The readings of one node. Clones are the same.
+/// A node's reading store. Clones share its state.
 #[derive(Clone)]
 pub(crate) struct Readings(Arc<Inner>);
 
@@ -70,11 +70,10 @@ struct Inner {
     index: Arc<Index>,
     clock: Clock,
     disk: Arc<dyn Disk>,
-    /// Where `progress` is kept.
     progress: PathBuf,
     tasks: TaskTracker,
     copies: watch::Sender<Copies>,
-    /// The lost readings that this node counts, as far as they are remembered.
+    /// The lost readings that this node counts, up to a size limit.
     lost: Mutex<BTreeMap<Digest, InspectionNo>>,
     repairs: Mutex<repair::Repairs>,
 }
@@ -104,20 +103,20 @@ impl Readings {
         }))
     }
 
-    /// How far this node is.
+    /// Returns this node's replication status.
     pub(crate) fn copies(&self) -> Copies {
         self.0.copies.borrow().clone()
     }
 
-    /// What is on this node's disk; `None` when it is not here, or not whole any more.
+    /// Reads a reading from the local disk. Returns `None` if it is absent or corrupt.
     pub(crate) async fn here(&self, digest: Digest) -> io::Result<Option<Bytes>> {
         let blobs = self.0.blobs.clone();
         self.0.fetcher.replica.blocking.run(move || blobs.get(digest)).await
     }
 
-    /// From this node's disk, or else from another node.
+    /// Reads a reading from the local disk, falling back to other nodes.
     pub(crate) async fn get(&self, digest: Digest) -> io::Result<Result<Bytes, NoBlob>> {
-        // A disk that cannot read it is one more reason to ask the others.
+        // Fall back to the peers on a local I/O error too.
         let here = self.here(digest).await;
         if let Ok(Some(content)) = here {
             return Ok(Ok(content));
@@ -129,16 +128,16 @@ impl Readings {
         }
     }
 
-    /// Nodes on which readings are kept now.
+    /// Returns the nodes that currently store readings.
     pub(crate) fn keepers(&self) -> Vec<NodeId> {
         self.layout().nodes()
     }
 
-    /// The same with their zones and the number of copies.
+    /// Returns the nodes that currently store readings, with their zones and the replication factor.
     pub(crate) fn layout(&self) -> Layout {
         let now = (self.0.clock)();
         let replica = &self.0.fetcher.replica;
-        // A clock that may not stamp the log is not asked for ages either.
+        // If the clock is not trusted to timestamp the log, compute ages from log time instead.
         let layout = |ledger: &Ledger| Layout::of(ledger, now.unwrap_or_else(|| ledger.now()));
         replica.ledger.read(layout)
     }

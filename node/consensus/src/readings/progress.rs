@@ -1,6 +1,6 @@
-//! How far a node is with copying what it has to have, in a small file, so that a start need not read the whole decision log.
+//! Persists the copy task's progress in a small file, so that a restart need not rescan the whole decision log.
 //!
-//! The file is only a shortcut: without it, or when it is damaged, the node begins with the first entry again.
+//! The file is only an optimization: if it is missing or corrupt, the scan restarts from the first entry.
 
 use std::collections::VecDeque;
 use std::path::Path;
@@ -12,30 +12,30 @@ use portcullis_domain::replica_placement::Layout;
 use super::Copies;
 use crate::storage::disk::Disk;
 
-/// How far it is.
+/// Progress of copying and deleting readings on this node.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Progress {
-    /// On which nodes readings are kept. When that changes another share belongs here, and everything is looked through again.
+    /// The placement that the scan used. A change assigns different readings to this node and restarts the scan.
     pub(super) layout: Layout,
-    /// Entries of the decision log that were looked through.
+    /// Number of decision log entries scanned.
     pub(super) checked: u64,
-    /// Entries of the decision log whose deletions were carried out.
+    /// Number of log entries up to which deletions have been applied.
     pub(super) deleted: u64,
-    /// Readings that are here alone, because no other node keeps any.
+    /// Readings whose only copy is on this node, because no other node stores readings.
     pub(super) alone: u64,
     /// Readings that are on no node any more.
     pub(super) lost: u64,
-    /// Those that were lost before the log was begun again. They are reported until it has been looked through.
+    /// The lost count from before the scan restarted. It is reported until the rescan completes.
     pub(super) lost_before: u64,
-    /// Readings that belong here and are not here yet.
+    /// Readings assigned to this node that have not been copied yet.
     pub(super) missing: VecDeque<(InspectionNo, Digest)>,
 }
 
-/// Tuples because they have canonical bytes.
+/// The on-disk format. Uses tuples because they have a canonical encoding.
 type Stored = ((Vec<NodeId>, (u64, u64)), ((u64, u64), Vec<(InspectionNo, Digest)>));
 
 impl Progress {
-    /// Where to begin when others keep readings than before. What was deleted stays deleted.
+    /// Restarts the scan for a new layout. Deletion progress is preserved.
     pub(super) fn with(self, layout: Layout) -> Self {
         Self {
             layout,
@@ -45,7 +45,7 @@ impl Progress {
         }
     }
 
-    /// What others are told of it.
+    /// Returns the externally reported status.
     pub(super) fn told(&self) -> Copies {
         Copies {
             keepers: self.layout.nodes(),
@@ -57,7 +57,7 @@ impl Progress {
         }
     }
 
-    /// What stands in the file; from the beginning if there is none or it cannot be read.
+    /// Loads the progress file. Returns the initial state if the file is missing or unreadable.
     pub(super) fn read(disk: &dyn Disk, path: &Path) -> Self {
         let Ok(bytes) = disk.read(path) else {
             return Self::default();
@@ -68,7 +68,7 @@ impl Progress {
         })
     }
 
-    /// The bytes of the file: a digest, and what it is the digest of.
+    /// Encodes the file: a digest of the content, followed by the content.
     pub(super) fn encode(&self) -> Vec<u8> {
         let missing = self.missing.iter().copied().collect();
         let stored: Stored = (
@@ -76,7 +76,7 @@ impl Progress {
             ((self.alone, self.told().lost), missing),
         );
         let mut content = to_bytes(&stored);
-        // Only what cluster version 3 adds, so that 0.2.0 reads the file until then.
+        // Append the layout only if it uses features of cluster version 3, so that 0.2.0 can read the file until then.
         if self.layout != Layout::without_zones(self.layout.nodes()) {
             self.layout.put(&mut content);
         }

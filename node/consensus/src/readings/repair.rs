@@ -1,4 +1,4 @@
-//! Finds readings that were on this node and are damaged or gone, and hands them to copying.
+//! Finds local readings that are corrupt or have disappeared, and queues them for the copy task.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{MutexGuard, PoisonError};
@@ -11,18 +11,18 @@ use super::Readings;
 use super::progress::Progress;
 use crate::blobs::Blobs;
 
-/// How long a search waits for copying to reach the same entry.
+/// How long a scan waits for the copy task to reach the same log entry.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Repairs {
-    /// Absent, and not handed to copying yet.
+    /// Absent readings that are not yet queued for the copy task.
     found: BTreeMap<Digest, InspectionNo>,
-    /// The number of entries that the search for those covered.
+    /// Number of log entries covered by the scan that produced `detected`.
     searched: u64,
-    /// Handed over, and neither copied nor counted as lost yet.
+    /// Readings queued for the copy task, and not yet copied or counted as lost.
     queued: BTreeSet<Digest>,
-    /// Every reading that was handed over and was still absent at the last search. A lost one is not queued again.
+    /// Previously queued readings that were still absent at the last scan. Prevents queuing a lost reading again.
     tried: BTreeSet<Digest>,
 }
 
@@ -35,12 +35,13 @@ impl Readings {
         &self.0.blobs
     }
 
-    /// Whether a damaged or deleted reading waits for its copy.
+    /// Returns whether a corrupt or vanished reading is waiting to be copied.
     pub(crate) fn awaits_repair(&self) -> bool {
         !self.repairs().queued.is_empty()
     }
 
-    /// Looks again at the entries that copying has passed. After each step it pauses `pause` times as long as the step took.
+    /// Rescans the entries that the copy task has processed. After each step, sleeps for `pause_factor` times the
+    /// step's duration.
     pub(crate) async fn find_absent(&self, pause: u32) {
         let (mut again, mut inventory) = (Progress::default().with(self.own_layout()), self.inventory().await);
         let (until, mut began) = (self.copies().checked, Instant::now());
@@ -48,7 +49,7 @@ impl Readings {
             sleep(began.elapsed() * pause).await;
             began = Instant::now();
         }
-        // Copying goes first, so that a new reading which is merely on its way does not count as damage.
+        // Wait for the copy task, so that a new reading that is still in transit does not count as damage.
         let caught_up = async {
             self.0
                 .copies
@@ -68,13 +69,13 @@ impl Readings {
         }
     }
 
-    /// Adds what was found absent to the missing readings, and forgets the repairs that copying has dealt with.
+    /// Adds the detected readings to `progress.missing`, and drops the repairs that the copy task has finished.
     pub(super) async fn queue_repairs(&self, progress: &mut Progress) {
         let found = self.repairs().take_found(progress);
         if found.is_empty() {
             return;
         }
-        // A reading that was being copied during the search is here by now.
+        // A reading that was being copied during the scan has arrived by now.
         let absent = self.still_absent(found).await;
         let mut repairs = self.repairs();
         for (inspection, digest) in absent {
@@ -87,14 +88,15 @@ impl Readings {
 }
 
 impl Repairs {
-    /// Forgets finished repairs, and takes the absent readings that copying has passed and is not about to fetch.
+    /// Drops finished repairs, and takes the absent readings that the copy task has scanned past and has not already
+    /// queued.
     fn take_found(&mut self, progress: &Progress) -> Vec<(InspectionNo, Digest)> {
         if self.found.is_empty() && self.queued.is_empty() {
             return Vec::new();
         }
         let missing = BTreeSet::from_iter(progress.missing.iter().map(|(_, digest)| *digest));
         self.queued.retain(|digest| missing.contains(digest));
-        // Copying starts again from the first entry when the members change.
+        // The copy task restarts from the first entry when the membership changes.
         if progress.checked < self.searched {
             return Vec::new();
         }

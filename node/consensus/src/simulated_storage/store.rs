@@ -1,4 +1,4 @@
-//! An in-memory index store. A crash loses the unflushed batches from some batch on.
+//! An in-memory index store. A crash loses a random suffix of the unflushed batches.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -54,7 +54,7 @@ impl ModelStore {
         contents.replaced.clear();
     }
 
-    /// Loses everything, as a store that was moved aside.
+    /// Removes all data, as if the store's directory had been moved aside.
     pub fn clear(&self) {
         *self.lock() = Contents::default();
     }
@@ -174,7 +174,7 @@ mod tests {
             }
             store.crash(seed);
             let last = store.checkpoint().unwrap().unwrap().raft_index;
-            assert_eq!(store.get(&[9]).unwrap(), Some(vec![last as u8]), "whole batches");
+            assert_eq!(store.get(&[9]).unwrap(), Some(vec![last as u8]), "batches are atomic");
             let held: usize = store
                 .lock()
                 .keys

@@ -12,7 +12,7 @@ use crate::storage::disk::Disk;
 
 const EIO: i32 = 5;
 
-/// Set freely by each test, which runs on its own thread.
+/// Returns the simulated time. It is thread-local, so each test can set it freely.
 fn clock() -> Duration {
     NOW.get()
 }
@@ -99,7 +99,7 @@ fn names_that_were_not_synced_are_lost_from_some_moment_on() {
         process.remove(Path::new("d/a")).unwrap();
         process.rename(Path::new("d/b"), Path::new("d/z")).unwrap();
         disk.crash(seed);
-        assert!(process.create(Path::new("d/q")).is_err(), "it is dead");
+        assert!(process.create(Path::new("d/q")).is_err(), "the process is dead");
         found.insert(disk.list(Path::new("d")).unwrap().concat());
     }
     assert_eq!(found, ["abc", "bc", "cz"].map(str::to_owned).into());

@@ -1,12 +1,12 @@
-//! A file in checked pieces, written and read in one pass with little memory.
+//! A file format of checksummed chunks, written and read in one pass with bounded memory.
 //!
 //! ```text
 //! any number of   u32 length, not 0   u32 CRC-32 (IEEE) of the bytes   bytes
 //! u32 0
-//! 32 bytes SHA-256 of all before
+//! 32 bytes SHA-256 of all preceding bytes
 //! ```
-//! Integers are big-endian. The CRC says where a damage is before much has been read; the SHA-256 says that nothing was
-//! cut, moved or exchanged.
+//! Integers are big-endian. The CRCs detect and locate corruption early; the SHA-256 detects removed, reordered or
+//! replaced chunks.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,21 +18,20 @@ use sha2::{Digest as _, Sha256};
 use crate::storage::disk::{Disk, DiskFile};
 use crate::storage::encoding::invalid;
 
-/// The most bytes in one piece.
 pub(crate) const CHUNK: usize = 1 << 20;
 const HEAD: usize = 8;
 const SUM: usize = 32;
 
-/// Writes such a file.
+/// Writes a chunked file.
 pub(crate) struct ChunkWriter {
     file: Box<dyn DiskFile>,
-    /// The piece that is being filled.
+    /// The chunk being filled.
     piece: Vec<u8>,
     sum: Sha256,
 }
 
 impl ChunkWriter {
-    /// Over an empty file.
+    /// Creates a writer. The file must be empty.
     pub(crate) fn new(file: Box<dyn DiskFile>) -> Self {
         ChunkWriter {
             file,
@@ -53,7 +52,7 @@ impl ChunkWriter {
         Ok(())
     }
 
-    /// Ends the piece: what comes next is in another one.
+    /// Writes out the current chunk, so that the next write starts a new one.
     pub(crate) fn cut(&mut self) -> io::Result<()> {
         if self.piece.is_empty() {
             return Ok(());
@@ -69,7 +68,7 @@ impl ChunkWriter {
         Ok(())
     }
 
-    /// Ends the file. Returns when it is durable.
+    /// Writes the trailer and syncs the file.
     pub(crate) fn finish(mut self) -> io::Result<()> {
         self.cut()?;
         let end = [0; 4];
@@ -80,7 +79,7 @@ impl ChunkWriter {
     }
 }
 
-/// Reads such a file.
+/// Reads and verifies a chunked file.
 pub(crate) struct ChunkReader {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -98,14 +97,14 @@ impl ChunkReader {
         }
     }
 
-    /// The next piece. `None` at the end, when everything before it was as it was written.
+    /// Returns the next chunk, or `None` at the end of the file once the SHA-256 has been verified.
     ///
     /// # Errors
-    /// Those of the disk, and of kind `InvalidData` when the file is damaged.
+    /// Fails on an I/O error, or with `InvalidData` if the file is corrupt.
     pub(crate) fn next(&mut self) -> io::Result<Option<Bytes>> {
         let at = self.offset;
         let bytes: Bytes = self.disk.read_at(&self.path, at, HEAD + CHUNK)?.into();
-        let cut = || invalid(format!("it is cut off after byte {at}"));
+        let cut = || invalid(format!("it is truncated after byte {at}"));
         let length = match bytes.first_chunk::<4>() {
             Some(length) => u32::from_be_bytes(*length) as usize,
             None => return Err(cut()),
@@ -121,14 +120,14 @@ impl ChunkReader {
             };
         }
         if length > CHUNK {
-            return Err(invalid(format!("byte {at} is not the beginning of a piece")));
+            return Err(invalid(format!("byte {at} is not the start of a chunk")));
         }
         let Some(piece) = bytes.get(HEAD..HEAD + length) else {
             return Err(cut());
         };
         let crc = crc32fast::hash(piece).to_be_bytes();
         if bytes[4..HEAD] != crc {
-            return Err(invalid(format!("the CRC of the piece at byte {at} is wrong")));
+            return Err(invalid(format!("the CRC of the chunk at byte {at} is wrong")));
         }
         self.sum.update(&bytes[..HEAD + length]);
         self.offset += (HEAD + length) as u64;
@@ -175,7 +174,7 @@ mod tests {
             bad(&whole[..at]);
         }
         bad(&[&whole[..], b"x"].concat());
-        // Two pieces exchanged, each with a right CRC.
+        // Swap two chunks, each with a valid CRC.
         let second = 8 + 4;
         let mut moved = whole[second..second + 8 + CHUNK].to_vec();
         moved.extend(&whole[..second]);

@@ -1,18 +1,18 @@
-//! What a snapshot holds, and its bytes: the ledger, the roots of all full bundles, the leaves after them, and where in the
-//! Raft log all of that was.
+//! Snapshot content and encoding: the ledger, the roots of all full bundles, the remaining leaves, and the
+//! corresponding Raft log position.
 //!
 //! ```text
-//! first piece:
+//! first chunk:
 //!   "PSNP"  u8 format 2  u16 group  16 bytes cluster id
 //!   last log id   log id of the membership   membership         as in a log record
 //!   u64 log size  32 bytes log root
-//! the other pieces, joined:
+//! the remaining chunks, concatenated:
 //!   (log size / 4096) x 32 bytes root of a full bundle
 //!   (log size % 4096) x (u32 length, leaf)
 //!   ledger in canonical bytes, to the end
 //! ```
-//! Integers are big-endian; the pieces are those of [`crate::snapshots::chunks`]. A reader believes nothing that stands beside the
-//! ledger: bundles and leaves must have the root that the ledger has.
+//! Integers are big-endian; [`crate::snapshots::chunks`] defines the chunks. The reader validates the bundle roots and
+//! leaves against the ledger's log root.
 
 use std::io;
 use std::path::Path;
@@ -47,16 +47,16 @@ pub(crate) struct SnapshotContent {
     pub(crate) open_leaves: Vec<Bytes>,
 }
 
-/// Why the bytes are not a snapshot for this node.
+/// The reason why this node cannot load a snapshot file.
 #[derive(Debug)]
 pub(crate) enum Flaw {
-    /// They are not what was written.
+    /// The file is corrupt.
     Damaged(io::Error),
-    /// They are whole, but this program does not understand them.
+    /// The file is intact, but this binary cannot decode it.
     Version(String),
-    /// They are whole, but of another cluster.
+    /// The file is intact, but belongs to another cluster.
     Foreign(ClusterId),
-    /// The disk does not give them.
+    /// Reading the file failed.
     Disk(io::Error),
 }
 
@@ -88,7 +88,7 @@ impl SnapshotContent {
         }
     }
 
-    /// Writes everything and returns when it is durable. Needs memory for the ledger's bytes once.
+    /// Writes and syncs the snapshot. Buffers one copy of the encoded ledger in memory.
     pub(crate) fn write(&self, mut out: ChunkWriter, cluster: ClusterId) -> io::Result<()> {
         let (size, root) = head_of(&self.ledger);
         self.check(size, &root)?;
@@ -115,7 +115,7 @@ impl SnapshotContent {
         out.finish()
     }
 
-    /// Reads and checks everything. Needs memory for the file once, beside what comes out of it.
+    /// Reads and validates a snapshot. Buffers one copy of the file in addition to the decoded content.
     pub(crate) fn read(disk: &Arc<dyn Disk>, path: &Path, cluster: ClusterId) -> Result<Self, Flaw> {
         let length = usize::try_from(disk.len(path)?).unwrap_or(usize::MAX);
         let mut reader = ChunkReader::new(Arc::clone(disk), path);
@@ -126,7 +126,7 @@ impl SnapshotContent {
         while let Some(piece) = reader.next()? {
             body.extend_from_slice(&piece);
         }
-        // From here on nothing is damaged: what is odd was written so.
+        // The checksums are valid, so any decoding error from here on indicates a version mismatch.
         let odd = |error: io::Error| Flaw::Version(error.to_string());
         let mut rest = head;
         let magic = rest.split_to(rest.len().min(MAGIC.len()));
@@ -156,7 +156,7 @@ impl SnapshotContent {
         let membership = get_membership(&mut head)?;
         let size = head.try_get_u64().map_err(short)?;
         let root = Digest(get_array(&mut head)?);
-        nothing_left(&head, "the head of the snapshot")?;
+        nothing_left(&head, "the snapshot header")?;
 
         let mut roots = Vec::new();
         for _ in 0..size / LEAVES {
@@ -167,7 +167,7 @@ impl SnapshotContent {
             // Copied, so that a few leaves do not hold the whole file in memory.
             open_leaves.push(Bytes::copy_from_slice(&get_bytes(&mut body)?));
         }
-        let ledger: Ledger = codec::from_bytes(&body).map_err(|error| invalid(format!("the ledger in it: {error}")))?;
+        let ledger: Ledger = codec::from_bytes(&body).map_err(|error| invalid(format!("invalid ledger: {error}")))?;
         if head_of(&ledger) != (size, root) {
             return Err(invalid("its ledger does not match the recorded log size and root"));
         }
@@ -182,7 +182,7 @@ impl SnapshotContent {
         Ok(content)
     }
 
-    /// Do bundles and leaves give the root that the ledger has?
+    /// Verifies that the bundle roots and leaves match the ledger's log size and root.
     fn check(&self, size: u64, root: &Digest) -> io::Result<()> {
         let count = self.roots.len() as u64 * LEAVES + self.open_leaves.len() as u64;
         if count != size || merkle::log_root(&self.roots, &self.open_leaves) != *root {

@@ -1,11 +1,11 @@
-//! The folder of snapshots. The newest is what a node starts from; the one before it is kept until the next, in case the
-//! disk loses one.
+//! Manages the snapshot directory. A node starts from the newest snapshot; the previous one is retained as a fallback
+//! in case the newest is lost.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `mod` | the folder |
-//! | `content` | what a snapshot holds, and its bytes |
-//! | `chunks` | a file in checked pieces |
+//! | `mod` | the snapshot directory |
+//! | `content` | snapshot content and encoding |
+//! | `chunks` | the checksummed file format |
 
 pub(crate) mod chunks;
 pub(crate) mod content;
@@ -22,18 +22,16 @@ use crate::snapshots::content::{Flaw, SnapshotContent};
 use crate::storage::disk::{Disk, TEMPORARY, temporary_name};
 use crate::storage::remedy::remedy;
 
-/// Snapshots that stay on disk.
 const KEPT: usize = 2;
-/// Ending of a snapshot.
 const SUFFIX: &str = ".snap";
-/// Ending of a snapshot that was found damaged and set aside.
+/// Appended to the name of a quarantined snapshot.
 const DAMAGED: &str = ".damaged";
 
-/// A snapshot on disk, as openraft hands it around.
+/// The handle by which openraft refers to a snapshot on disk.
 #[derive(Debug, Clone)]
 pub(crate) struct SnapshotFile {
     pub(crate) path: PathBuf,
-    /// What was read from it, when it was read just now to be installed.
+    /// The decoded content, if the file was just read for installation.
     pub(crate) content: Option<Arc<SnapshotContent>>,
 }
 
@@ -43,18 +41,18 @@ impl SnapshotFile {
     }
 }
 
-/// A snapshot cannot be used.
+/// An error loading a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// It is not what was written.
+    /// The snapshot is corrupt.
     #[error("the snapshot {path} is damaged: {source}")]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The corruption that was detected.
         source: io::Error,
     },
-    /// It was written by another version of the program.
+    /// The snapshot was written by an incompatible version.
     #[error(
         "the snapshot {path} cannot be decoded: {why}; its checksum is valid, so another version wrote it: start that \
          version"
@@ -62,10 +60,10 @@ pub enum SnapshotError {
     Version {
         /// The file.
         path: PathBuf,
-        /// What is not understood.
+        /// The reason why decoding failed.
         why: String,
     },
-    /// It belongs to another cluster.
+    /// The snapshot belongs to another cluster.
     #[error(
         "the snapshot {path} belongs to cluster {found}, but this node belongs to {wanted}; move it away and restart"
     )]
@@ -77,27 +75,27 @@ pub enum SnapshotError {
         /// Cluster id of this node.
         wanted: ClusterId,
     },
-    /// The disk does not give it.
+    /// Reading the snapshot failed.
     #[error("the snapshot {path} cannot be read: {source}; {}", remedy(source))]
     Disk {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }
 
-/// What a node can start from.
+/// The result of searching for a snapshot to start from.
 #[derive(Debug, Default)]
 pub(crate) struct Newest {
-    /// The newest snapshot that is whole.
+    /// The newest intact snapshot.
     pub(crate) snapshot: Option<(SnapshotContent, SnapshotFile)>,
-    /// Newer ones that are damaged.
+    /// Errors for newer snapshots that are corrupt.
     pub(crate) damaged: Vec<SnapshotError>,
 }
 
 impl Newest {
-    /// Raft index of the newest one that is damaged.
+    /// Returns the Raft index of the newest corrupt snapshot.
     pub(crate) fn damaged_up_to(&self) -> Option<u64> {
         let indexes = self.damaged.iter().filter_map(|error| match error {
             SnapshotError::Damaged { path, .. } => index_of(path.file_name()?.to_str()?),
@@ -107,7 +105,7 @@ impl Newest {
     }
 }
 
-/// The folder of snapshots.
+/// The snapshot directory.
 #[derive(Debug, Clone)]
 pub(crate) struct Snapshots {
     disk: Arc<dyn Disk>,
@@ -120,8 +118,8 @@ impl Snapshots {
         Snapshots { disk, folder, cluster }
     }
 
-    /// The newest snapshot that is whole, and the damaged ones that are newer. Whether the Raft log reaches back to it is
-    /// for the caller to see.
+    /// Returns the newest intact snapshot and any newer corrupt ones. The caller must check that the Raft log reaches
+    /// back to the intact snapshot.
     pub(crate) fn newest(&self) -> Result<Newest, SnapshotError> {
         let mut newest = Newest::default();
         let names = self.names().map_err(|source| SnapshotError::Disk {
@@ -147,14 +145,14 @@ impl Snapshots {
         self.disk.len(&file.path)
     }
 
-    /// Raft index of the newest snapshot on disk that is older than this one.
+    /// Returns the Raft index of the newest snapshot on disk that is older than `index`.
     pub(crate) fn before(&self, index: u64) -> io::Result<Option<u64>> {
         let names = self.names()?;
         let indexes = names.iter().filter_map(|name| index_of(name));
         Ok(indexes.filter(|older| *older < index).max())
     }
 
-    /// Gives damaged snapshots another name: they are not tried again, and do not count among those that are kept.
+    /// Renames corrupt snapshots, so that they are neither loaded again nor counted as retained.
     pub(crate) fn set_aside(&self, damaged: &[SnapshotError]) -> io::Result<()> {
         for error in damaged {
             if let SnapshotError::Damaged { path, source } = error {
@@ -195,7 +193,7 @@ impl Snapshots {
         })
     }
 
-    /// Writes a snapshot so that it is durable, and removes those that are too old.
+    /// Writes a snapshot durably and prunes old ones.
     pub(crate) fn write(&self, content: &SnapshotContent) -> io::Result<SnapshotFile> {
         let path = self.path(content.last);
         let unfinished = temporary_name(&path);
@@ -206,7 +204,7 @@ impl Snapshots {
             .and_then(|()| self.disk.rename(&unfinished, &path))
             .and_then(|()| self.disk.sync_dir(&self.folder));
         if let Err(error) = written {
-            // What cannot be removed now is removed at the next start.
+            // If this fails, the temporary file is removed at the next start.
             let _ = self.disk.remove(&unfinished);
             return Err(io::Error::new(
                 error.kind(),
@@ -221,7 +219,7 @@ impl Snapshots {
         Ok(SnapshotFile::at(path))
     }
 
-    /// Gives a received file its name. Its content is durable already.
+    /// Renames a received snapshot to its final path. Its content must already be synced.
     pub(crate) fn adopt(&self, last: Option<LogId>, received: &Path) -> io::Result<SnapshotFile> {
         let path = self.path(last);
         if path != received {
@@ -232,7 +230,7 @@ impl Snapshots {
         Ok(SnapshotFile::at(path))
     }
 
-    /// A name for a file that is being received.
+    /// Returns a temporary path for a snapshot that is being received.
     pub(crate) fn incoming(&self, unique: u64) -> PathBuf {
         self.folder.join(format!("incoming-{unique}{TEMPORARY}"))
     }
@@ -261,7 +259,7 @@ impl Snapshots {
     }
 }
 
-/// The Raft index that a snapshot's file name says.
+/// Parses the Raft index from a snapshot's file name.
 fn index_of(name: &str) -> Option<u64> {
     name.strip_suffix(SUFFIX)?.parse().ok()
 }
@@ -287,7 +285,7 @@ mod tests {
         Snapshots::new(Arc::new(disk), folder.to_owned(), cluster)
     }
 
-    /// What a node has after so many leaves.
+    /// Builds snapshot content with the given number of leaves.
     fn content(leaves: u64) -> SnapshotContent {
         let mut ledger = Ledger::new();
         let mut bytes: Vec<Bytes> = Vec::new();
@@ -398,7 +396,7 @@ mod tests {
         let error = ours.newest().unwrap_err().to_string();
         assert!(error.contains("belongs to cluster 0909"), "{error}");
 
-        // As a later version would write it, with everything right but the format.
+        // Simulate a later version: valid checksums, but an unknown format number.
         let mut out = ChunkWriter::new(StdDisk.create(&file.path).unwrap());
         out.write(b"PSNP\x03\x00\x00").unwrap();
         out.finish().unwrap();

@@ -1,4 +1,4 @@
-//! Where a replica stands, without the ledger itself.
+//! A replica's position in the Raft log and the decision log.
 
 use std::io;
 
@@ -7,12 +7,12 @@ use portcullis_domain::id::Digest;
 
 use crate::storage::encoding::{nothing_left, short};
 
-/// Where the state machine is, or was when the index was last written.
+/// The state machine's position, either current or as of the last index write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Checkpoint {
     /// Index of the last Raft entry applied.
     pub raft_index: u64,
-    /// Leaves in the decision log after it.
+    /// Number of leaves in the decision log after that entry.
     pub log_size: u64,
     /// Root of the decision log at that size.
     pub root: Digest,

@@ -1,7 +1,7 @@
-//! The ledger of a replica: changed by apply alone, frozen for a reader when one asks.
+//! A replica's ledger. Only the apply task mutates it; readers get immutable views on demand.
 //!
-//! While nobody holds a view, apply changes the ledger's maps in place. A view that is held makes apply copy each part of a
-//! map that it touches, so views are made on demand and not with each entry, and one serves all who ask before the next entry.
+//! While no view is held, the ledger's maps are mutated in place. A held view forces copy-on-write of each part of a
+//! map that changes. Views are therefore created lazily, and shared by all readers until the next entry is applied.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -12,20 +12,20 @@ use crate::decision_log::head_of;
 use crate::raft_log::types::LogId;
 use crate::state::checkpoint::Checkpoint;
 
-/// The ledger as it was after one Raft entry. Never changes; cheap to hold, and best let go of soon.
+/// An immutable view of the ledger after one Raft entry. Cheap, but drop it promptly to avoid copy-on-write.
 #[derive(Debug, Clone)]
 pub struct View {
-    /// Everything that is decided.
+    /// The committed state.
     pub ledger: Arc<Ledger>,
-    /// Index of the last Raft entry in it; 0 also before the first.
+    /// Index of the last applied Raft entry, or 0 if there is none.
     pub raft_index: u64,
-    /// Leaves in the decision log.
+    /// Number of leaves in the decision log.
     pub log_size: u64,
     /// Root of the decision log.
     pub root: Digest,
 }
 
-/// The ledger and the newest view of it, if one was asked for.
+/// The ledger and a lazily created view of it.
 #[derive(Debug)]
 pub(crate) struct CurrentLedger {
     state: Mutex<LedgerState>,
@@ -50,7 +50,7 @@ impl CurrentLedger {
         }
     }
 
-    /// The newest view.
+    /// Returns a view of the current state.
     pub(crate) fn view(&self) -> Arc<View> {
         let mut state = self.lock();
         if let Some(view) = &state.view {
@@ -71,39 +71,39 @@ impl CurrentLedger {
         view
     }
 
-    /// Where the newest view stands.
+    /// Returns the current log position.
     pub(crate) fn checkpoint(&self) -> Checkpoint {
         self.lock().checkpoint()
     }
 
-    /// Looks something up without freezing the ledger. Apply waits meanwhile.
+    /// Reads the ledger without creating a view. Blocks the apply task while `read` runs.
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
         read(&self.lock().ledger)
     }
 
-    /// A frozen copy of the ledger.
+    /// Returns a point-in-time copy of the ledger.
     pub(crate) fn freeze(&self) -> Ledger {
         self.lock().ledger.clone()
     }
 
-    /// Applies one Raft entry. Readers wait meanwhile, and see all of it or nothing.
+    /// Applies one Raft entry atomically, blocking readers meanwhile.
     pub(crate) fn change<T>(&self, last: Option<LogId>, change: impl FnOnce(&mut Ledger) -> T) -> T {
         let mut state = self.lock();
-        // Before the change, so that nothing is copied on its account.
+        // Drop the cached view first, so that it does not force copy-on-write.
         state.view = None;
         let made = change(&mut state.ledger);
         state.raft_index = raft_index(last);
         made
     }
 
-    /// Another ledger takes the place of this one, which is returned: letting go of a large one takes long.
+    /// Replaces the ledger. Returns the old one, because dropping a large ledger is slow.
     pub(crate) fn replace(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
         self.change(last, |current| std::mem::replace(current, ledger))
     }
 
     fn lock(&self) -> MutexGuard<'_, LedgerState> {
-        // A panic while the ledger was half changed must not be papered over, but apply runs in one task, and openraft stops
-        // the node when that task ends.
+        // Ignoring poisoning cannot hide a half-applied change: entries are applied in a single task, and openraft
+        // stops the node if that task panics.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

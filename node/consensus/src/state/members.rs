@@ -1,15 +1,15 @@
-//! Who belongs to the Raft group.
+//! Raft group membership.
 
 use std::collections::BTreeMap;
 
 use crate::raft_log::types::{Member, StoredMembership};
 
-/// The members as a replica has applied them.
+/// The membership that a replica has applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Members {
-    /// Who votes.
+    /// The voting members, by node ID.
     pub voters: BTreeMap<u64, Member>,
-    /// Who receives everything and does not vote.
+    /// The members that replicate the log but do not vote, by node ID.
     pub learners: BTreeMap<u64, Member>,
 }
 
@@ -23,7 +23,7 @@ impl Members {
         }
     }
 
-    /// All members, voters and learners.
+    /// Iterates over all voters and learners.
     pub fn all(&self) -> impl Iterator<Item = (u64, &Member)> {
         self.voters
             .iter()
@@ -31,12 +31,12 @@ impl Members {
             .map(|(id, member)| (*id, member))
     }
 
-    /// A member.
+    /// Returns the voter or learner with this node ID.
     pub fn get(&self, node: u64) -> Option<&Member> {
         self.voters.get(&node).or_else(|| self.learners.get(&node))
     }
 
-    /// Nobody: this node has not been part of a cluster yet.
+    /// Returns whether there are no members, which means that this node has never joined a cluster.
     pub fn is_empty(&self) -> bool {
         self.voters.is_empty() && self.learners.is_empty()
     }

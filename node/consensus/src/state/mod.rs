@@ -1,16 +1,16 @@
-//! The replicated state machine: the ledger as one replica has applied it, and what is kept of it.
+//! The replicated state machine: applies committed entries to a replica's ledger and takes snapshots of it.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `state_machine` | committed entries in, outcomes out; what openraft drives |
-//! | `replica` | what apply writes and everybody reads |
-//! | `current_ledger` | the ledger, changed in place and frozen for a reader on demand |
-//! | `checkpoint` | where a replica stands: Raft entry, size and root of the decision log |
-//! | `members` | who belongs to the Raft group, as applied |
-//! | `roots` | do replicas hold the same log |
-//! | `replay_check` | did the replay after a restart give what was there before |
-//! | `snapshotting` | when a snapshot is taken |
-//! | `purge` | what of the Raft log the snapshots have made superfluous |
+//! | `state_machine` | implements openraft's state machine: applies entries and returns outcomes |
+//! | `replica` | state shared between the apply task and readers |
+//! | `current_ledger` | the mutable ledger, with immutable views on demand |
+//! | `checkpoint` | a replica's position: Raft index, decision log size and root |
+//! | `members` | the applied Raft membership |
+//! | `roots` | detects divergence between replicas' logs |
+//! | `replay_check` | verifies that replay after a restart reproduces the earlier log |
+//! | `snapshotting` | schedules snapshots |
+//! | `purge` | removes Raft log entries that snapshots cover |
 
 pub(crate) mod checkpoint;
 pub(crate) mod current_ledger;

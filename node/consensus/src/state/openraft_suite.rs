@@ -1,4 +1,4 @@
-//! openraft's own tests for stores, on ours.
+//! Runs openraft's storage test suite against the log store and state machine.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Removing entries of the Raft log that snapshots have made superfluous.
+//! Purges Raft log entries that are covered by snapshots.
 //!
-//! openraft would keep a fixed number of entries. But the log has to reach back to the snapshot before the newest, in case
-//! the disk loses that one, and how far apart two snapshots are depends on how long one takes.
+//! openraft's own policy retains a fixed number of entries. That is not enough: the log must reach back to the previous
+//! snapshot in case the newest is lost, and the distance between snapshots depends on how long each takes.
 
 use std::io;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use tokio_util::sync::CancellationToken;
 use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 
-/// After each new snapshot, removes what is in the one before it, but leaves `keep` entries behind the newest: a short
-/// absence of a node shall need no snapshot.
+/// After each new snapshot, purges the entries that the previous snapshot covers. Retains at least `min_retained`
+/// entries before the newest snapshot, so that a briefly offline node can catch up from the log.
 pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, keep: u64, stop: CancellationToken) -> io::Result<()> {
     let mut taken = replica.taken.subscribe();
     loop {
@@ -24,9 +24,9 @@ pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, keep: u64, stop: Canc
         let snapshots = replica.snapshots.clone();
         let before = replica.blocking.run(move || snapshots.before(newest)).await?;
         let upto = before.map_or(0, |before| before.min(newest.saturating_sub(keep)));
-        #[allow(clippy::redundant_locals, reason = "it is one only where nothing is planted")]
+        #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
         let upto = portcullis_domain::mutant!(PurgesTooMuch, newest, upto);
-        // When Raft has stopped, whoever follows it says why.
+        // If Raft has stopped, the task that monitors it reports the cause.
         if upto > 0 && raft.trigger().purge_log(upto).await.is_err() {
             return Ok(());
         }

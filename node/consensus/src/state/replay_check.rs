@@ -1,8 +1,8 @@
-//! Is this replica what it was before the last restart?
+//! Verifies that replay after a restart reproduces the replica's earlier decision log.
 //!
-//! The index store notes how large the decision log was and which root it had. The replay gives the same root at the same
-//! size, or this replica differs from what it was, and stops. The store is opened while the node already serves, so the
-//! answer comes a moment after the replay.
+//! The index store records the decision log's size and root. If replay yields a different root at that size, the
+//! replica has diverged and stops. The store is opened while the node is already serving, so the check completes
+//! shortly after the replay.
 
 use std::io;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::state::replica::Replica;
 use crate::state::roots::Agreement;
 use crate::storage::encoding::invalid;
 
-/// Waits until the replay has come to the place that was noted and compares. An error when it is not the same.
+/// Waits until replay reaches the recorded checkpoint, and fails if the log does not match it.
 pub(crate) async fn check_replay(replica: Arc<Replica>, noted: Checkpoint, stop: CancellationToken) -> io::Result<()> {
     let mut applied = replica.applied.subscribe();
     tokio::select! {
@@ -35,7 +35,7 @@ pub(crate) async fn check_replay(replica: Arc<Replica>, noted: Checkpoint, stop:
         }
     };
     let here = match found {
-        // A snapshot that is newer than the note has been checked by itself.
+        // The replica started from a snapshot newer than the checkpoint, and snapshots are verified on load.
         RootAtSize::TooOld => return Ok(()),
         RootAtSize::Known(root) if root == noted.root => return Ok(()),
         RootAtSize::Known(root) => format!("has root {root} at this size"),
@@ -48,16 +48,16 @@ pub(crate) async fn check_replay(replica: Arc<Replica>, noted: Checkpoint, stop:
     )))
 }
 
-/// What can be said about the root at a size.
+/// The result of computing the log root at a given size.
 enum RootAtSize {
     Known(Digest),
-    /// This process began with a larger log, from a snapshot.
+    /// This process started from a snapshot with a larger log.
     TooOld,
-    /// The log is not that large.
+    /// The log has only this many entries.
     TooNew(u64),
 }
 
-/// The root when the log had `size` entries: from where this process began and the leaves since.
+/// Computes the root at `size` entries from the replica's starting frontier and the leaves appended since.
 fn root_at(replica: &Replica, size: u64) -> io::Result<RootAtSize> {
     let mut head = replica.origin();
     while head.size() < size {
@@ -91,7 +91,7 @@ mod tests {
     use crate::storage::blocking::Blocking;
     use crate::storage::disk::StdDisk;
 
-    /// A replica that has replayed so many leaves, up to Raft entry 9.
+    /// Builds a replica that has replayed `leaves` leaves, up to Raft entry 9.
     fn replayed(folder: &std::path::Path, leaves: u64) -> Arc<Replica> {
         let disk = Arc::new(StdDisk);
         let decision_log = DecisionLog::open(disk.clone(), folder.to_owned()).unwrap();

@@ -1,4 +1,4 @@
-//! What one replica knows and shows: the newest view of the ledger, the decision log, and whether it has to stop.
+//! A replica's shared state: the current ledger, the decision log, and any fatal error.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -16,24 +16,24 @@ use crate::state::members::Members;
 use crate::state::roots::{Agreement, Roots};
 use crate::storage::blocking::Blocking;
 
-/// Shared by apply, which writes, and everything else, which reads.
+/// State that the apply task writes and the rest of the node reads.
 #[derive(Debug)]
 pub(crate) struct Replica {
     pub(crate) ledger: CurrentLedger,
     /// Raft entries applied: the index of the last one plus one.
     pub(crate) applied: watch::Sender<u64>,
-    /// Leaves in the decision log.
+    /// Number of leaves in the decision log.
     pub(crate) changes: watch::Sender<u64>,
-    /// Who belongs to the Raft group.
+    /// The applied Raft membership.
     pub(crate) members: watch::Sender<Members>,
     pub(crate) decision_log: Arc<DecisionLog>,
     pub(crate) snapshots: Snapshots,
     pub(crate) blocking: Blocking,
-    /// Why the node has to stop, once it has to.
+    /// Set to the reason when the node must stop.
     pub(crate) fatal: watch::Sender<Option<String>>,
-    /// Head of the decision log where this process began: at the snapshot that it started from or was given.
+    /// The decision log's frontier at the snapshot that this process started from or last installed.
     origin: Mutex<Frontier>,
-    /// Raft index of the newest snapshot that was taken here since the start; 0 before the first.
+    /// Raft index of the newest snapshot built by this process; 0 before the first.
     pub(crate) taken: watch::Sender<u64>,
     roots: Mutex<Roots>,
     current: Mutex<Option<(SnapshotMeta, SnapshotFile)>>,
@@ -66,7 +66,7 @@ impl Replica {
         replica
     }
 
-    /// Tells everyone who waits that the ledger has gone on to this entry.
+    /// Notifies watchers that the entries up to `last` have been applied.
     pub(crate) fn progressed(&self, last: Option<LogId>) {
         let size = self.decision_log.size();
         self.applied.send_replace(last.map_or(0, |id| id.index + 1));
@@ -77,7 +77,7 @@ impl Replica {
         });
     }
 
-    /// The ledger of a snapshot takes the place of what was there, which is returned.
+    /// Installs a snapshot's ledger and returns the previous ledger.
     pub(crate) fn install(&self, ledger: Ledger, last: Option<LogId>) -> Ledger {
         let (size, root) = head_of(&ledger);
         self.set_origin(ledger.log().clone());
@@ -107,7 +107,7 @@ impl Replica {
         lock(&self.current).clone()
     }
 
-    /// Takes note of a snapshot on disk unless a newer one is there.
+    /// Records a snapshot as the current one, unless a newer one is already recorded.
     pub(crate) fn set_current_snapshot(&self, meta: SnapshotMeta, file: SnapshotFile) {
         let mut current = lock(&self.current);
         if current
@@ -118,7 +118,7 @@ impl Replica {
         }
     }
 
-    /// The node has to stop. The first reason stays.
+    /// Signals that the node must stop. Only the first reason is recorded.
     pub(crate) fn stop_for(&self, reason: impl Into<String>) {
         self.fatal.send_if_modified(|current| {
             let first = current.is_none();
@@ -131,6 +131,6 @@ impl Replica {
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // What the locks guard is changed in steps that cannot panic half way.
+    // Poisoning is harmless: no update of the guarded data can panic halfway.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,31 +1,32 @@
-//! Do replicas hold the same log? Each remembers its newest (size, root) pairs, others ask about theirs.
+//! Detects log divergence. Each replica stores its recent (size, root) pairs and checks its peers' pairs against them.
 
 use std::collections::VecDeque;
 
 use portcullis_domain::id::Digest;
 
-/// Pairs remembered. Replicas that are further apart than that are compared once they have come closer.
+/// Replicas that are further apart than this are compared once the slower one has caught up.
 const KEPT: usize = 8192;
 
-/// Answer to "my log of this size has this root".
+/// The result of comparing a log root with this replica's root at the same size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Agreement {
-    /// Here it has the same root.
+    /// The roots match.
     Same,
-    /// Here it has another root: one of the two replicas is wrong.
+    /// The roots differ, so one of the two replicas is wrong.
     Different,
-    /// This replica is not there yet, has forgotten it, or never stopped at that size.
+    /// No root is recorded for that size: it is too new, too old, or not at a Raft entry boundary.
     Unknown,
 }
 
-/// The newest pairs, sizes ascending. Pairs are taken after each Raft entry, so all replicas have the same sizes.
+/// Recent (size, root) pairs in ascending size. A pair is recorded after each Raft entry, so all replicas record the
+/// same sizes.
 #[derive(Debug, Default)]
 pub(crate) struct Roots {
     pairs: VecDeque<(u64, Digest)>,
 }
 
 impl Roots {
-    /// Remembers a pair. A size that is not new is ignored.
+    /// Records a pair, unless its size is no larger than the last one.
     pub(crate) fn push(&mut self, size: u64, root: Digest) {
         if self.pairs.back().is_some_and(|(last, _)| size <= *last) {
             return;

@@ -1,7 +1,7 @@
-//! When a snapshot is taken: after so many Raft entries, and beside a busy log only when it cannot wait any longer.
+//! Schedules snapshots after a configured number of Raft entries, deferring them up to a limit while the log is busy.
 //!
-//! openraft would take one at once. But a snapshot costs processor time and disk for everything that is open, and it comes
-//! on all nodes at the same moment, when a log that is busy has the least of both to spare.
+//! openraft's own policy would not defer. But a snapshot costs CPU and disk I/O in proportion to the ledger's open
+//! records, and all nodes take it at the same moment, which hurts most under heavy write load.
 //!
 //! A large snapshot also waits until the log has grown by about its size. At a fixed interval, the bytes written for each entry
 //! would grow with the ledger.
@@ -19,23 +19,22 @@ use crate::errors::ChangeError;
 use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 
-/// Time between looks.
 const LOOK: Duration = Duration::from_millis(200);
-/// A snapshot waits for a lull until so many times the usual number of Raft entries has come together ...
+/// A snapshot is deferred for at most this multiple of the configured number of Raft entries.
 const PATIENCE: u64 = 10;
-/// ... or this many entries of the decision log: what is applied again after a restart in the worst case, some seconds.
+/// Deferral also ends after this many decision log entries, which limits replay after a restart to a few seconds.
 const ENTRIES_MOST: u64 = 500_000;
-/// About what an entry of the decision log takes on disk.
+/// Approximate size of a decision log entry on disk.
 const ENTRY_BYTES: u64 = 256;
 /// A snapshot up to this size does not wait for the log to grow.
 const SMALL_BYTES: u64 = 4 << 20;
-/// One that was asked for and has not come is asked for again after this time: openraft leaves out what is asked of it while
-/// it is about to note that the last one is done.
+/// Delay before retrying a trigger that produced no snapshot. openraft ignores triggers until it has recorded the
+/// previous snapshot as complete.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
-/// Time between looks for a snapshot that somebody waits for.
+/// Poll interval while a caller waits for a snapshot.
 const LOOK_FOR_IT: Duration = Duration::from_millis(20);
 
-/// Takes a snapshot of everything that is applied by now, if there is none yet, and waits for it.
+/// Waits for a snapshot that covers all entries applied so far, triggering one if needed.
 pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeError> {
     let applied = replica.ledger.checkpoint().raft_index;
     loop {
@@ -46,21 +45,22 @@ pub(crate) async fn take(raft: &Raft, replica: &Replica) -> Result<(), ChangeErr
         if newest >= applied {
             return Ok(());
         }
-        // Again each time: openraft leaves out what is asked of it while it takes another one, which may be of less.
+        // Trigger on every iteration: openraft ignores triggers while it builds another snapshot, which may cover fewer
+        // entries.
         let asked = raft.trigger().snapshot().await;
         asked.map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
         tokio::time::sleep(LOOK_FOR_IT).await;
     }
 }
 
-/// Takes a snapshot whenever one is due: `every` so many Raft entries.
+/// Takes a snapshot whenever one is due, normally after `interval_entries` Raft entries.
 pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: CancellationToken) -> io::Result<()> {
     let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
     let newest = || {
         let (meta, _) = replica.current_snapshot()?;
         meta.last_log_id.map(|id| id.index)
     };
-    // Where the newest snapshot ends, and the size of the decision log there. Afterwards it is taken a little too large.
+    // The newest snapshot's Raft index and decision log size. Later updates slightly overestimate the size.
     let (mut snapshot, mut size_then) = (newest(), replica.origin().size());
     let mut asked: Option<Instant> = None;
     let mut bytes = newest_bytes(&replica).await;
@@ -82,7 +82,7 @@ pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: Can
             continue;
         }
         asked = Some(Instant::now());
-        // When Raft has stopped, whoever follows it says why.
+        // If Raft has stopped, the task that monitors it reports the cause.
         if raft.trigger().snapshot().await.is_err() {
             return Ok(());
         }
@@ -98,7 +98,8 @@ async fn newest_bytes(replica: &Replica) -> u64 {
     replica.blocking.run(move || snapshots.size(&file)).await.unwrap_or(0)
 }
 
-/// Is a snapshot due, so many Raft entries and entries of the decision log after the last, which has `bytes`?
+/// Returns whether a snapshot is due, given the Raft and decision log entries since the last snapshot and that
+/// snapshot's size.
 fn is_due(raft_entries: u64, entries: u64, every: u64, busy: bool, bytes: u64) -> bool {
     let late = raft_entries >= every.saturating_mul(PATIENCE) || entries >= ENTRIES_MOST;
     let amortized = bytes <= entries.saturating_mul(ENTRY_BYTES).max(SMALL_BYTES);
@@ -117,7 +118,7 @@ mod tests {
         assert!(!is_due(999, ENTRIES_MOST - 1, 100, true, SMALL_BYTES));
         assert!(is_due(1000, 1000, 100, true, SMALL_BYTES));
         assert!(is_due(100, ENTRIES_MOST, 100, true, SMALL_BYTES));
-        // A few Raft entries are applied again in no time, however large they are.
+        // A few Raft entries replay quickly, however large they are.
         assert!(!is_due(99, ENTRIES_MOST, 100, false, SMALL_BYTES));
     }
 

@@ -1,7 +1,8 @@
-//! The state machine under openraft: committed entries in, outcomes out.
+//! Implements openraft's state machine: applies committed entries to the ledger and returns their outcomes.
 //!
-//! The ledger lives in memory. On disk are the Raft log, snapshots and bundles; after a restart the newest snapshot is
-//! loaded and the log replayed over it. Whether the replay gave what was there before the restart is checked by `recheck`.
+//! The ledger is held in memory; the Raft log, snapshots and bundles are on disk. After a restart, the newest snapshot
+//! is loaded and the log is replayed on top of it. `replay_check` verifies that this reproduces the state from before
+//! the restart.
 
 use std::io;
 use std::sync::Arc;
@@ -22,26 +23,26 @@ use crate::state::members::Members;
 use crate::state::replica::Replica;
 use crate::storage::encoding::invalid;
 
-/// Commands applied before they are shown and their callers answered, and others get their turn on this thread: what was just woken
-/// here, Raft itself among it, no other thread takes over.
+/// After this many commands, `apply` publishes the results, responds to the callers and yields. Yielding matters
+/// because other threads cannot steal a task that this thread has just woken, such as Raft itself.
 const STEP: usize = 128;
 
-/// openraft over our log and state machine.
+/// The openraft handle for this crate's log and state machine.
 pub(crate) type Raft = openraft::Raft<TypeConfig, StateMachine>;
 
-/// The state machine. Owned by openraft; everyone else sees the [`Replica`].
+/// The state machine, owned by openraft. Other components read the shared [`Replica`].
 #[derive(Debug)]
 pub(crate) struct StateMachine {
     replica: Arc<Replica>,
     last: Option<LogId>,
     membership: StoredMembership,
-    /// Only for the suite of openraft, which applies entries that do not follow each other.
+    /// Set only for openraft's test suite, which applies non-consecutive entries.
     #[cfg(test)]
     pub(crate) gaps: bool,
 }
 
 impl StateMachine {
-    /// A machine at the snapshot that was found on disk, or at the beginning.
+    /// Creates a state machine from a loaded snapshot, or from empty content on the first start.
     pub(crate) fn new(replica: Arc<Replica>, content: SnapshotContent) -> io::Result<Self> {
         let SnapshotContent {
             last,
@@ -62,7 +63,7 @@ impl StateMachine {
         })
     }
 
-    /// A machine at the beginning, for tests, with its files in an empty folder.
+    /// Creates an empty state machine that stores its files in `folder`, which must be empty.
     #[cfg(test)]
     pub(crate) fn in_empty(folder: &std::path::Path) -> Self {
         use portcullis_domain::id::ClusterId;
@@ -101,10 +102,10 @@ impl StateMachine {
                         self.last.map_or(0, |id| id.index)
                     ))
                 })?;
-                #[allow(clippy::redundant_locals, reason = "it is one only where nothing is planted")]
+                #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
                 let commands = portcullis_domain::mutant!(
                     OrderOfItsOwn,
-                    // A hash map has another order each time.
+                    // Hash map iteration order is nondeterministic.
                     (0..)
                         .zip(commands)
                         .collect::<std::collections::HashMap<u64, _>>()
@@ -127,7 +128,7 @@ impl StateMachine {
         }
     }
 
-    /// Tells what was applied, then answers those who wait for it: who was answered finds it in the view.
+    /// Publishes the applied state before responding, so that callers can read their own writes.
     fn finish(&self, begun: Instant, waiting: &mut Vec<(ApplyResponder<TypeConfig>, EntryOutcomes)>) {
         self.replica.progressed(self.last);
         let shown = Instant::now();
@@ -137,7 +138,7 @@ impl StateMachine {
         }
     }
 
-    /// An entry that is left out would change everything after it without a trace.
+    /// Rejects a gap in the log, because a skipped entry would silently corrupt all later state.
     fn check_next(&self, index: u64) -> io::Result<()> {
         #[cfg(test)]
         if self.gaps {
@@ -213,8 +214,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, file: SnapshotFile) -> io::Result<()> {
         let replica = Arc::clone(&self.replica);
         let wanted = meta.clone();
-        // The snapshot gets its name before anything else changes: a crash before that leaves the old state, one after it
-        // leaves the new one, and what the Raft log holds below it is not looked at any more.
+        // Renaming the snapshot is the commit point and must come first. A crash before it leaves the old state; a
+        // crash after it leaves the new state, and older Raft entries are then ignored.
         let (content, file) = self
             .replica
             .blocking
@@ -256,7 +257,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 pub(crate) type RaftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 
-/// A frozen state on its way to a file.
+/// Writes a point-in-time copy of the state to a snapshot file.
 #[derive(Debug)]
 pub(crate) struct SnapshotBuilder {
     replica: Arc<Replica>,
@@ -267,7 +268,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot> {
-        // The Raft log is purged behind a snapshot, so what the snapshot does not hold must be in bundles by then.
+        // Taking a snapshot lets the Raft log be purged, so the leaves that it omits must first be durable in bundles.
         let (size, _) = head_of(&self.content.ledger);
         self.replica.decision_log.durable(size / LEAVES).await?;
 

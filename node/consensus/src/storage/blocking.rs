@@ -1,37 +1,36 @@
-//! Where work that blocks on the disk is run.
+//! Runs blocking disk I/O on a thread pool, or inline in simulation.
 
 use std::cell::Cell;
 use std::time::Duration;
 
-/// A thread of its own in production; in place in simulation, where a second thread would make runs differ.
+/// The execution mode for blocking work. Simulation runs it inline, because a second thread would break determinism.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Blocking {
-    /// On the runtime's threads for blocking work.
+    /// Runs the work on the runtime's blocking thread pool.
     #[default]
     Threads,
-    /// At once, on the calling task, which then waits for as long as the disk says that it [took](Blocking::took).
+    /// Runs the work on the calling task, then sleeps for the disk's [reported latency](Blocking::took).
     Inline,
 }
 
 thread_local! {
-    /// So far, in the piece of work that is under way, if one is.
+    /// Simulated latency accumulated by the running inline closure; `None` outside of one.
     static TOOK: Cell<Option<Duration>> = const { Cell::new(None) };
 }
 
 impl Blocking {
-    /// For a simulated disk, within a call: the call takes so long. Work in place cannot wait by itself; whoever runs it
-    /// does so before it goes on.
+    /// Records the latency of a simulated disk call. Inline work cannot sleep, so the calling task sleeps for the total
+    /// after the work returns.
     pub fn took(time: Duration) {
         TOOK.set(TOOK.get().map(|took| took + time));
     }
 
-    /// How long the piece of work that is under way in place took so far: what it does now happens so much later than the clock
-    /// shows.
+    /// Returns the latency accumulated by the running inline closure, which is how far it is ahead of the clock.
     pub(crate) fn taken() -> Duration {
         TOOK.get().unwrap_or_default()
     }
 
-    /// Runs a piece of blocking work. A panic in it becomes an error.
+    /// Runs a blocking closure. On the thread pool, a panic is returned as an error.
     pub async fn run<T, F>(self, work: F) -> std::io::Result<T>
     where
         T: Send + 'static,
@@ -44,7 +43,7 @@ impl Blocking {
     }
 }
 
-/// Does work in place, and waits for as long as the disk took.
+/// Runs `work` inline, then sleeps for its simulated disk latency.
 pub(crate) async fn in_place<T>(work: impl FnOnce() -> T) -> T {
     TOOK.set(Some(Duration::ZERO));
     let result = work();

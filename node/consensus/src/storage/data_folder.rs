@@ -1,18 +1,18 @@
-//! The folder of a node: who it belongs to, and that only one process uses it.
+//! A node's data directory: its layout, ownership check and process lock.
 //!
 //! ```text
 //! meta/node   text: format version, cluster id, node id; written once
-//! meta/incarnation   which life of the folder this is; written once
-//! meta/raft   there is a Raft log; written once it is durable, so that a log which is lost is missed
-//! meta/copies   how far copying readings is; can be lost
-//! meta/lanes   which lanes of the configuration were taken over last
-//! meta/backup   when the last complete backup of this folder was made
+//! meta/incarnation   random ID that changes if the directory is wiped; written once
+//! meta/raft   marker written once the Raft log is durable, so that a lost log is detected
+//! meta/copies   progress of copying readings; safe to lose
+//! meta/lanes   identifies the lane configuration that was last applied
+//! meta/backup   time of this directory's last complete backup
 //! LOCK        locked as long as the process runs
-//! raft/       log and vote: <number>.log, and <number>.spare to be used again
+//! raft/       log and vote: <number>.log, and <number>.spare for reuse
 //! snap/       <index>.snap
 //! tlog/       <number>.bundle, the decision log
-//! blobs/      raw readings: <number>.pack, and <number>.table of where they are in it
-//! sled/       indexes, rebuildable; beside it sled.rebuild when the next start has to make them again
+//! blobs/      raw readings: <number>.pack, and <number>.table with their offsets
+//! sled/       indexes, rebuildable; a sibling file sled.rebuild forces a rebuild at the next start
 //! search/     the search index, rebuildable
 //! ```
 
@@ -26,72 +26,72 @@ use crate::storage::disk::{Disk, Lock, TEMPORARY};
 use crate::storage::incarnation;
 use crate::storage::remedy::remedy;
 
-/// Version of the layout of the folder and of the files in it.
+/// Format version of the data directory and its files.
 pub const FORMAT: u32 = 3;
-/// File in `meta` that says that the Raft log was begun.
+/// Marker file in `meta` that records that the Raft log was created.
 const LOG_BEGUN: &str = "raft";
 
-/// Why a folder is refused.
+/// An error opening a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum DataFolderError {
-    /// Another process uses the folder.
+    /// Another process holds the directory's lock.
     #[error(
         "{folder} is in use by another process (it holds the lock on {folder}/LOCK); stop that process or choose another \
          data folder"
     )]
     Locked {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
     },
-    /// The folder belongs to another cluster.
+    /// The directory belongs to another cluster.
     #[error(
         "{folder} belongs to cluster {found}, but this node is configured for cluster {wanted}; correct the cluster id in \
          the configuration or choose another data folder"
     )]
     ForeignCluster {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
         /// Cluster id in `meta/node`.
         found: ClusterId,
         /// Cluster id in the configuration.
         wanted: ClusterId,
     },
-    /// The folder belongs to another node.
+    /// The directory belongs to another node.
     #[error(
         "{folder} belongs to node {found}, but this node is configured as node {wanted}; correct the node id in the \
          configuration or choose another data folder (a node id is never given to another folder)"
     )]
     ForeignNode {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
         /// Node id in `meta/node`.
         found: u64,
         /// Node id in the configuration.
         wanted: u64,
     },
-    /// The folder was written by a newer version of the program.
+    /// The directory was written by a newer version.
     #[error(
         "{folder} has format {found}, but this binary supports only format {FORMAT}; start the newer version that \
          wrote it"
     )]
     NewerFormat {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
         /// Format in `meta/node`.
         found: u32,
     },
-    /// The folder was written by an older version of the program, in a layout that this one does not read.
+    /// The directory was written by an older version, in a format that this binary cannot read.
     #[error(
         "{folder} has format {found}, but this binary supports only format {FORMAT}; start the version that wrote it, \
          or choose another data folder"
     )]
     OlderFormat {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
         /// Format in `meta/node`.
         found: u32,
     },
-    /// The meta file cannot be understood.
+    /// `meta/node` cannot be parsed.
     #[error(
         "{file} is damaged: {why}; if the rest of the directory is intact, put the file back from a copy, otherwise \
          remove this node from the cluster and add a new one with a new id"
@@ -99,43 +99,43 @@ pub enum DataFolderError {
     Damaged {
         /// The file.
         file: PathBuf,
-        /// What is wrong.
+        /// The reason why parsing failed.
         why: String,
     },
-    /// The folder has data but no meta file.
+    /// The directory has a Raft log but no `meta/node`.
     #[error(
         "{folder} holds a Raft log but no meta/node, so it is incomplete: put the file back if you have it, or remove \
          this node from the cluster and add a new one with a new id; an older copy of the whole directory lacks later \
          entries and votes"
     )]
     NoMeta {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
     },
-    /// The file system failed.
+    /// A file system operation failed.
     #[error("cannot {doing} {path}: {source}; {}", remedy(source))]
     Io {
-        /// What was tried.
+        /// The failed operation.
         doing: &'static str,
-        /// On what.
+        /// The affected file or directory.
         path: PathBuf,
-        /// Why it failed.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }
 
-/// An opened folder. The lock is released when it is dropped.
+/// An open data directory. Dropping it releases the lock.
 #[derive(Debug)]
 pub(crate) struct DataFolder {
     folder: PathBuf,
     incarnation: Incarnation,
-    /// Has this folder ever had a Raft log?
+    /// Whether this directory has ever had a Raft log.
     log_begun: bool,
     _lock: Lock,
 }
 
 impl DataFolder {
-    /// Locks the folder, checks whose it is and makes the sub-folders. An empty folder is claimed.
+    /// Locks the directory, verifies its owner and creates the subdirectories. Claims an empty directory for this node.
     pub(crate) fn open(
         disk: &Arc<dyn Disk>,
         folder: &Path,
@@ -149,7 +149,8 @@ impl DataFolder {
         let existed = disk.exists(folder);
         disk.create_dir_all(folder)
             .map_err(io("create the data directory", folder))?;
-        // Its name has to be durable too. A parent that this user may not read holds a folder that somebody else made.
+        // Sync the parent to make the directory entry durable. An unreadable parent is tolerated if the directory
+        // already existed, because another user then created it.
         let parent = match folder.parent() {
             Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
             Some(parent) => parent,
@@ -193,7 +194,7 @@ impl DataFolder {
         })
     }
 
-    /// Gives a folder to another cluster or node. Only for one that no cluster has written to.
+    /// Reassigns the directory to another cluster or node. Only valid if no cluster has written to it.
     pub(crate) fn give_to(&self, disk: &Arc<dyn Disk>, cluster: ClusterId, node: u64) -> Result<(), DataFolderError> {
         let path = self.folder.join("meta").join("node");
         disk.publish(&path, claim(cluster, node).as_bytes())
@@ -204,12 +205,12 @@ impl DataFolder {
             })
     }
 
-    /// Has this folder a Raft log, or had it one that is gone?
+    /// Returns whether a Raft log was ever created here, even if it has since been lost.
     pub(crate) fn log_begun(&self) -> bool {
         self.log_begun
     }
 
-    /// Notes durably that there is a Raft log now. From here on a folder without one has lost the node's votes.
+    /// Durably records that the Raft log exists. Afterwards, a missing log means that the node has lost its votes.
     pub(crate) fn note_log_begun(&self, disk: &Arc<dyn Disk>) -> Result<(), DataFolderError> {
         if self.log_begun {
             return Ok(());
@@ -242,7 +243,7 @@ impl DataFolder {
         self.folder.join("blobs")
     }
 
-    /// How far copying readings is.
+    /// Returns the path of the file that records the progress of copying readings.
     pub(crate) fn copies(&self) -> PathBuf {
         self.folder.join("meta").join("copies")
     }
@@ -252,12 +253,12 @@ impl DataFolder {
     }
 }
 
-/// Says whose a folder is.
+/// Formats the content of `meta/node`.
 fn claim(cluster: ClusterId, node: u64) -> String {
     format!("portcullis-node {FORMAT}\ncluster {cluster}\nnode {node}\n")
 }
 
-/// The cluster and the node that a folder belongs to, if it belongs to one. Does not lock the folder.
+/// Returns the cluster and node that own a data directory, if any. Does not take the lock.
 pub fn owner_of(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, NodeId)> {
     let text = disk.read(&folder.join("meta").join("node")).ok()?;
     let text = std::str::from_utf8(&text).ok()?;
@@ -265,7 +266,7 @@ pub fn owner_of(disk: &dyn Disk, folder: &Path) -> Option<(ClusterId, NodeId)> {
     Some((value("cluster ")?.parse().ok()?, NodeId(value("node ")?.parse().ok()?)))
 }
 
-/// Removes what a crash left half written.
+/// Removes temporary files left by a crash.
 fn clean(disk: &Arc<dyn Disk>, folder: &Path) -> Result<(), DataFolderError> {
     let failed = |doing, path: &Path| {
         let path = path.to_owned();

@@ -1,7 +1,7 @@
-//! The seam between this crate and the file system.
+//! The file system abstraction.
 //!
-//! The Raft log, snapshots, bundles and meta files go through [`Disk`], so that a simulation can lose what was not fsynced.
-//! Only sled does its own I/O.
+//! The Raft log, snapshots, bundles and meta files go through [`Disk`], so that a simulation can drop writes that were
+//! not fsynced. Only sled does its own I/O.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -14,56 +14,56 @@ use std::time::{Duration, Instant};
 
 use fs4::fs_std::FileExt;
 
-/// The few operations that durable files need. Calls block.
+/// The file system operations needed for durable storage. All calls block.
 pub trait Disk: fmt::Debug + Send + Sync + 'static {
-    /// Makes a folder and its parents.
+    /// Creates a directory and its parents.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
-    /// Names of the files in a folder, sorted.
+    /// Returns the sorted names of the files in a directory.
     fn list(&self, path: &Path) -> io::Result<Vec<String>>;
-    /// The whole content of a file.
+    /// Reads a whole file.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
-    /// Up to `length` bytes from `offset`; fewer only at the end of the file.
+    /// Reads `length` bytes from `offset`, or fewer at the end of the file.
     fn read_at(&self, path: &Path, offset: u64, length: usize) -> io::Result<Vec<u8>>;
-    /// Length of a file in bytes.
+    /// Returns the length of a file in bytes.
     fn len(&self, path: &Path) -> io::Result<u64>;
-    /// Is there a file or folder?
+    /// Returns whether a file or directory exists.
     fn exists(&self, path: &Path) -> bool;
-    /// A new, empty file; an old one of that name is replaced.
+    /// Creates an empty file, replacing any existing one.
     fn create(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
-    /// Opens a file for reading and writing in place; an empty one is made when there is none.
+    /// Opens a file for random-access reads and writes, creating it if needed.
     fn open(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>>;
-    /// Opens a file that is there, also on a disk that is mounted read-only.
+    /// Opens an existing file for reading. Works on a read-only mount.
     fn open_to_read(&self, path: &Path) -> io::Result<Arc<dyn RandomAccess>> {
         self.open(path)
     }
-    /// Opens a file, as [`open`](Disk::open) does, that has so many zeros; the file system need not look for room later.
+    /// Like [`open`](Disk::open), but preallocates `length` bytes of zeros, so that later writes need no block
+    /// allocation.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
         fill(&*file, length, &vec![0; ZEROS.min(length as usize)], || ())?;
         Ok(file)
     }
-    /// Gives a file its final name, replacing what had it.
+    /// Renames a file, replacing any existing destination.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
-    /// Makes creations, renames and removals in a folder durable.
+    /// Makes creations, renames and removals in a directory durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
-    /// Takes the lock that a file stands for, which is made when there is none, until the value is dropped. An error of kind
-    /// `WouldBlock` when another process, or this one, holds it.
+    /// Locks a file exclusively until the guard is dropped, creating the file if needed. Fails with `WouldBlock` if
+    /// this or another process holds the lock.
     fn lock(&self, path: &Path) -> io::Result<Lock>;
 
-    /// Whether libraries that do their own I/O find its files. Not so on a simulated disk.
+    /// Returns whether the files are visible to libraries that do their own I/O. False for a simulated disk.
     fn is_real(&self) -> bool {
         false
     }
 
-    /// Bytes that are free on the disk of a folder, and all; a disk that cannot say has room.
+    /// Returns the available and total bytes of the file system that holds a directory. The default is unlimited.
     fn space(&self, _folder: &Path) -> io::Result<(u64, u64)> {
         Ok((u64::MAX, u64::MAX))
     }
 
-    /// Writes a file so that after a crash it is there whole or not at all: temporary name, fsync, rename, fsync of the
-    /// folder.
+    /// Writes a file atomically and durably: writes a temporary file, fsyncs it, renames it, and fsyncs the directory.
     fn publish(&self, path: &Path, content: &[u8]) -> io::Result<()> {
         let temporary = temporary_name(path);
         let written = self.create(&temporary).and_then(|mut file| {
@@ -71,7 +71,7 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
             file.sync()
         });
         if let Err(error) = written.and_then(|()| self.rename(&temporary, path)) {
-            // What cannot be removed now is removed at the next start.
+            // If this fails, the temporary file is removed at the next start.
             let _ = self.remove(&temporary);
             return Err(error);
         }
@@ -82,11 +82,11 @@ pub trait Disk: fmt::Debug + Send + Sync + 'static {
     }
 }
 
-/// Zeros written at once, bytes.
+/// Size of each write during preallocation.
 const ZEROS: usize = 512 << 10;
-/// What direct writes have to be aligned to, in memory and in the file, bytes.
+/// Required alignment of buffers and file offsets for direct I/O.
 const BLOCK: usize = 4096;
-/// The longest rest between pieces of zeros: a disk that is held up says nothing about them.
+/// Caps the pause between preallocation writes, because a write that hit a disk stall does not reflect their real cost.
 const REST_MAX: Duration = Duration::from_millis(10);
 
 fn fill(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut written: impl FnMut()) -> io::Result<()> {
@@ -100,7 +100,7 @@ fn fill(file: &dyn RandomAccess, length: u64, zeros: &[u8], mut written: impl Fn
     Ok(())
 }
 
-/// A file that is written past the page cache.
+/// Opens a file for direct I/O, which bypasses the page cache.
 #[cfg(target_os = "linux")]
 fn direct(path: &Path) -> io::Result<File> {
     use std::os::unix::fs::OpenOptionsExt;
@@ -110,7 +110,7 @@ fn direct(path: &Path) -> io::Result<File> {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn direct(_: &Path) -> io::Result<File> {
+fn open_direct(_: &Path) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
@@ -120,7 +120,7 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// A lock that is held as long as this value lives.
+    /// Wraps a guard that releases the lock when dropped.
     pub fn new(held: impl Send + Sync + 'static) -> Self {
         Lock { _held: Box::new(held) }
     }
@@ -136,24 +136,25 @@ impl fmt::Debug for Lock {
 pub trait DiskFile: Send {
     /// Appends bytes.
     fn write(&mut self, bytes: &[u8]) -> io::Result<()>;
-    /// Returns when everything written is durable.
+    /// Blocks until all written data is durable.
     fn sync(&mut self) -> io::Result<()>;
 }
 
-/// A file that is read and written in place, also by several threads. It stays usable when its name is changed or removed.
+/// A random-access file that threads can share. The handle stays valid after the file is renamed or removed.
 pub trait RandomAccess: Send + Sync {
-    /// Up to `length` bytes from `offset`; fewer only at the end of the file.
+    /// Reads `length` bytes from `offset`, or fewer at the end of the file.
     fn read_at(&self, offset: u64, length: usize) -> io::Result<Vec<u8>>;
-    /// Writes all bytes at `offset`. The file grows when they reach behind its end.
+    /// Writes all bytes at `offset`, extending the file if needed.
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
-    /// Returns when everything written is durable, with the length that is needed to read it.
+    /// Blocks until all written data and the file's length are durable.
     fn sync_data(&self) -> io::Result<()>;
 }
 
-/// Ending of files that are not finished; they are removed at start.
+/// Suffix of incomplete files, which are removed at startup.
 pub(crate) const TEMPORARY: &str = ".tmp";
 
-/// A name that no other writer of this process uses: two may write the same file at the same time.
+/// Returns a temporary path that is unique within this process, because two writers may publish the same file
+/// concurrently.
 pub(crate) fn temporary_name(path: &Path) -> std::path::PathBuf {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let mut name = path.as_os_str().to_owned();
@@ -161,7 +162,7 @@ pub(crate) fn temporary_name(path: &Path) -> std::path::PathBuf {
     name.into()
 }
 
-/// The file system of the machine.
+/// The real file system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct StdDisk;
 
@@ -181,7 +182,7 @@ impl Disk for StdDisk {
     fn list(&self, path: &Path) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
         for entry in fs::read_dir(path)? {
-            // Names that are not UTF-8 are not ours.
+            // This crate creates only UTF-8 names, so skip any others.
             if let Ok(name) = entry?.file_name().into_string() {
                 names.push(name);
             }
@@ -228,8 +229,8 @@ impl Disk for StdDisk {
         Ok(Arc::new(File::open(path)?))
     }
 
-    /// Past the page cache where the file system can do that: copying zeros into it takes more time than a busy log has to spare.
-    /// And with a rest after each piece, or a sync of the log would wait for all of it.
+    /// Uses direct I/O where supported, because copying zeros into the page cache is too slow for a busy log. Pauses
+    /// after each chunk, so that a log sync does not queue behind the whole preallocation.
     fn zeros(&self, path: &Path, length: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.open(path)?;
         let zeros = vec![0; ZEROS.min(length as usize) + BLOCK];
@@ -240,7 +241,7 @@ impl Disk for StdDisk {
             std::thread::sleep((begun.elapsed() * 2).min(REST_MAX));
             begun = Instant::now();
         };
-        // Some file systems refuse when it is opened, some when it is written.
+        // Fall back to buffered I/O. Some file systems reject direct I/O on open, others on write.
         if direct(path)
             .and_then(|direct| fill(&direct, length, zeros, rest))
             .is_err()
@@ -313,7 +314,7 @@ mod tests {
     #[test]
     fn a_file_of_zeros_has_its_length_and_takes_writes_in_place() {
         let folder = tempfile::tempdir().unwrap();
-        // Whole blocks, several pieces, and what no direct write takes.
+        // One block, several chunks, and an unaligned length that direct I/O rejects.
         for length in [BLOCK, 2 * ZEROS + BLOCK, 1000] {
             let path = folder.path().join(length.to_string());
             let file = StdDisk.zeros(&path, length as u64).unwrap();

@@ -1,10 +1,10 @@
-//! Reading fields of files and messages, and the errors for bytes that are not what they should be. Integers are big-endian.
+//! Helpers for decoding files and messages, and errors for malformed input. Integers are big-endian.
 
 use std::io;
 
 use bytes::{Buf, Bytes};
 
-/// Bytes with a u32 length before them.
+/// Reads a byte string with a `u32` length prefix.
 pub(crate) fn get_bytes(input: &mut Bytes) -> io::Result<Bytes> {
     let length = input.try_get_u32().map_err(short)? as usize;
     if length > input.remaining() {
@@ -16,7 +16,7 @@ pub(crate) fn get_bytes(input: &mut Bytes) -> io::Result<Bytes> {
     Ok(input.split_to(length))
 }
 
-/// As many bytes as the array has.
+/// Reads exactly `N` bytes.
 pub(crate) fn get_array<const N: usize>(input: &mut Bytes) -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
     input.try_copy_to_slice(&mut bytes).map_err(short)?;

@@ -1,4 +1,4 @@
-//! A disk that refuses one kind of operation, for tests.
+//! A test disk that fails one kind of operation.
 
 use std::io;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crate::storage::disk::{Disk, DiskFile, Lock, RandomAccess, StdDisk};
 
-/// What it refuses.
+/// The operation to fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Operation {
     MakeFolder,
@@ -17,7 +17,7 @@ pub(crate) enum Operation {
     Rename,
 }
 
-/// The disk of the machine, but one operation fails with one kind of error.
+/// Wraps the real file system and fails the given operation with the given error kind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct FaultyDisk(pub(crate) Operation, pub(crate) io::ErrorKind);
 

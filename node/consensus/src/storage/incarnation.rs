@@ -1,7 +1,7 @@
-//! The incarnation of a data folder: random when the folder is made, in `meta/incarnation`.
+//! A data directory's incarnation: a random ID generated on creation and stored in `meta/incarnation`.
 //!
-//! The cluster binds a node id to it. A folder that was wiped comes back with another one, so that a node which has
-//! forgotten its votes is not taken for the one that cast them.
+//! The cluster binds each node ID to an incarnation. A wiped directory gets a new incarnation, so a node that has lost
+//! its votes cannot rejoin under its old identity.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,11 +14,11 @@ use crate::storage::remedy::remedy;
 
 const FILE: &str = "incarnation";
 
-/// The incarnation of a folder; of a folder that has none a new one, durable before it is returned. For a node that has to
-/// say it before it may open the folder.
+/// Returns a data directory's incarnation, durably creating one if there is none. Used when a node must report its
+/// incarnation before it may open the directory.
 ///
 /// # Errors
-/// When the file system fails or the file holds something else.
+/// Fails on an I/O error or if the file is malformed.
 pub fn incarnation_of(disk: &Arc<dyn Disk>, folder: &Path) -> io::Result<Incarnation> {
     let meta = folder.join("meta");
     let made = disk.create_dir_all(&meta).and_then(|()| read_or_make(disk, &meta));
@@ -28,7 +28,7 @@ pub fn incarnation_of(disk: &Arc<dyn Disk>, folder: &Path) -> io::Result<Incarna
     })
 }
 
-/// The same within a folder `meta` that exists.
+/// Reads or creates the incarnation in an existing `meta` directory.
 pub(crate) fn read_or_make(disk: &Arc<dyn Disk>, meta: &Path) -> io::Result<Incarnation> {
     let file = path(meta);
     if disk.exists(&file) {
@@ -45,7 +45,7 @@ pub(crate) fn read_or_make(disk: &Arc<dyn Disk>, meta: &Path) -> io::Result<Inca
     Ok(incarnation)
 }
 
-/// Where a folder's incarnation is written.
+/// Returns the path of the incarnation file.
 pub(crate) fn path(meta: &Path) -> PathBuf {
     meta.join(FILE)
 }

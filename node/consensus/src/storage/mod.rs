@@ -1,18 +1,18 @@
-//! What a node has of its machine: a disk, a folder on it, and threads that may block.
+//! Local storage primitives: file system access, the data directory, and execution of blocking I/O.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `disk` | the seam to the file system |
-//! | `blocking` | where work that blocks is run |
-//! | `data_folder` | the folder of a node: whose it is, and that one process uses it |
-//! | `incarnation` | one life of that folder |
-//! | `encoding` | reading fields of files and messages |
-//! | `remedy` | what a person can do when the file system refuses something |
+//! | `disk` | the file system abstraction |
+//! | `blocking` | runs blocking work |
+//! | `data_folder` | the data directory's layout, ownership check and lock |
+//! | `incarnation` | a random ID that detects a wiped data directory |
+//! | `encoding` | decoding helpers for files and messages |
+//! | `remedy` | operator advice for file system errors |
 
-#[allow(clippy::disallowed_methods, reason = "where threads for blocking work are")]
+#[allow(clippy::disallowed_methods, reason = "wraps the blocking thread pool")]
 pub(crate) mod blocking;
 pub(crate) mod data_folder;
-#[allow(clippy::disallowed_methods, reason = "the disk of a real machine")]
+#[allow(clippy::disallowed_methods, reason = "wraps the real file system")]
 pub(crate) mod disk;
 pub(crate) mod encoding;
 #[cfg(test)]

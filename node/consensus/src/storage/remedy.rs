@@ -1,8 +1,8 @@
-//! What a person can do when the file system refuses something.
+//! Operator advice for file system errors.
 
 use std::io;
 
-/// One clause, for the end of a message.
+/// Returns advice to append to the error's message.
 pub(crate) fn remedy(error: &io::Error) -> &'static str {
     use io::ErrorKind as Kind;
     match error.kind() {

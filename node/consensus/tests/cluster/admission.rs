@@ -1,4 +1,4 @@
-//! What a member could not read never gets into the log, where it would stop that member.
+//! A command that some member cannot decode is rejected before it reaches the log, where it would stop that member.
 
 use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Principal, RequestId, SourceId};
@@ -11,7 +11,7 @@ use super::*;
 async fn a_command_that_a_member_cannot_read_is_refused_before_the_log_and_others_beside_it_are_not() {
     let cluster = Cluster::of(1).await;
     let node = cluster.at(0);
-    // A node of the first release.
+    // Register a node that supports only cluster version 1.
     propose(node, up(1)).await.unwrap();
     let before = node.view().ledger.number();
     let finish = ExternalCommand {
@@ -33,6 +33,6 @@ async fn a_command_that_a_member_cannot_read_is_refused_before_the_log_and_other
     assert_eq!(
         node.view().ledger.number().0,
         before.0 + 2,
-        "the ledger has seen two of them"
+        "only two commands reach the ledger"
     );
 }

@@ -1,11 +1,11 @@
-//! Damaged, foreign and failing folders: repaired, or refused with what to do.
+//! Corrupt, foreign and failing data directories are either repaired or rejected with actionable advice.
 use std::io;
 
 use portcullis_consensus::{Disk, DiskFile, Lock, RandomAccess};
 
 use super::*;
 
-/// A node with three snapshots' worth of history that is not running.
+/// Returns a stopped single-node cluster that has taken three snapshots.
 async fn stopped_node() -> Cluster {
     let mut cluster = Cluster::of(1).await;
     for number in 0..130 {
@@ -15,8 +15,8 @@ async fn stopped_node() -> Cluster {
         }
     }
     let node = cluster.at(0);
-    eventually("the index is whole", || (node.status().indexed == 391).then_some(())).await;
-    eventually("two snapshots are there", || {
+    eventually("the index is complete", || (node.status().indexed == 391).then_some(())).await;
+    eventually("two snapshots exist", || {
         let files = std::fs::read_dir(cluster.folder(0).join("snap")).unwrap();
         (files.count() >= 2).then_some(())
     })
@@ -46,7 +46,7 @@ async fn a_damaged_snapshot_is_set_aside_when_the_one_before_it_and_the_log_are_
     cluster.at(0).shutdown().await;
     cluster.kill(0).await;
 
-    // Without any it does not start: the beginning of the log is gone.
+    // Without an intact snapshot the node cannot start, because the beginning of the log was purged.
     std::fs::remove_file(aside).unwrap();
     let file = newest(&folder);
     let files = || std::fs::read_dir(&folder).unwrap().map(|file| file.unwrap().path());
@@ -82,7 +82,7 @@ async fn a_damaged_or_lost_index_store_is_made_again() {
         }
         cluster.start(0).await;
         let node = cluster.at(0);
-        eventually("the index is whole again", || {
+        eventually("the index is rebuilt", || {
             (node.status().indexed == 391).then_some(())
         })
         .await;
@@ -106,22 +106,22 @@ async fn the_index_is_made_again_also_while_nothing_is_applied() {
         cluster.kill(at).await;
     }
     std::fs::remove_dir_all(cluster.folder(2).join("sled")).unwrap();
-    // Alone it has no leader, so nothing new is committed.
+    // A single node cannot elect a leader, so nothing new is committed.
     cluster.start(2).await;
     let node = cluster.at(2);
     let size = node.view().log_size;
     assert!(size > 0);
-    eventually("the index is whole", || (node.status().indexed == size).then_some(())).await;
+    eventually("the index is complete", || (node.status().indexed == size).then_some(())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unfinished_record_at_the_end_of_the_log_is_cut_and_other_damage_refuses_to_start() {
     let mut cluster = stopped_node().await;
     let file = newest(&cluster.folder(0).join("raft"));
-    // A segment is made at its full length; behind the last record there are zeros.
+    // Segments are preallocated, so zeros follow the last record.
     let used = |bytes: &[u8]| bytes.iter().rposition(|byte| *byte != 0).unwrap();
     let mut torn = std::fs::read(&file).unwrap();
-    // A record that was being written when the power went: its beginning, then nothing.
+    // Simulate a torn write: only the start of a record reached the disk.
     let behind = used(&torn) + 64;
     torn.copy_within(300..307, behind);
     std::fs::write(&file, &torn).unwrap();
@@ -132,7 +132,7 @@ async fn an_unfinished_record_at_the_end_of_the_log_is_cut_and_other_damage_refu
 
     let file = newest(&cluster.folder(0).join("raft"));
     let bytes = std::fs::read(&file).unwrap();
-    // In the middle, but not in the zeros that fill up a record: they mean nothing.
+    // Corrupt a byte in the middle, avoiding the zero padding of records, which is ignored.
     flip_a_bit(&file, used(&bytes[..used(&bytes) / 2]));
     let error = cluster.try_start(0).await.unwrap_err();
     assert!(matches!(error, OpenError::Log { .. }), "{error}");
@@ -148,7 +148,7 @@ async fn a_folder_in_use_or_of_another_cluster_is_refused() {
     let refused = |settings| tokio::task::spawn_blocking(move || start(settings, other));
 
     let Err(error) = refused(settings(&folder, 1)).await.unwrap() else {
-        panic!("a second process was let in");
+        panic!("a second process opened the directory");
     };
     assert!(error.to_string().contains("in use by another process"), "{error}");
 
@@ -156,16 +156,16 @@ async fn a_folder_in_use_or_of_another_cluster_is_refused() {
     let mut foreign = settings(&folder, 1);
     foreign.cluster = ClusterId([8; 16]);
     let Err(error) = refused(foreign).await.unwrap() else {
-        panic!("a foreign cluster was let in");
+        panic!("a foreign cluster opened the directory");
     };
     assert!(error.to_string().contains("belongs to cluster 0909"), "{error}");
     let Err(error) = refused(settings(&folder, 2)).await.unwrap() else {
-        panic!("a foreign node was let in");
+        panic!("a foreign node opened the directory");
     };
     assert!(error.to_string().contains("belongs to node 1"), "{error}");
 }
 
-/// A disk that fails from some moment on.
+/// A disk on which file creation fails once `failing` is set.
 #[derive(Debug)]
 struct FailingDisk {
     disk: StdDisk,
@@ -236,7 +236,7 @@ async fn a_disk_that_fails_stops_the_node_and_says_why() {
     disk.failing.store(true, Ordering::Relaxed);
     let fatal = node.consensus.fatal();
     for number in 0..60 {
-        // Refused, because there is no cluster yet; entries in the Raft log all the same.
+        // The ledger refuses these commands because the cluster is not bootstrapped, but they still grow the Raft log.
         let _ = propose(&node.consensus, up(number)).await;
     }
     let reason = tokio::time::timeout(DEADLINE, fatal).await.unwrap();

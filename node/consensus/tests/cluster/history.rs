@@ -1,4 +1,4 @@
-//! Long histories: written without a node, opened by one, fetched by another, and damaged.
+//! Tests with long decision logs that are written offline: startup, replication to other nodes, and corruption.
 use bytes::Bytes;
 use portcullis_consensus::{HistoryError, HistoryReader, HistoryWriter};
 use portcullis_domain::ledger::Ledger;
@@ -9,7 +9,7 @@ use super::*;
 
 const BUNDLE: u64 = 4096;
 
-/// Fifty nodes that start again and again: a long log and a small ledger.
+/// Returns a command that restarts one of fifty nodes. Repeated restarts give a long log and a small ledger.
 fn restart(number: u64) -> Command {
     command(ClusterCommand::NodeUp {
         node: NodeId(number % 50),
@@ -20,7 +20,7 @@ fn restart(number: u64) -> Command {
     })
 }
 
-/// A ledger that has written so many leaves, and the leaves.
+/// Builds a ledger with `size` leaves, and returns it with those leaves.
 fn history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut ledger = Ledger::new();
     let mut leaves = Vec::new();
@@ -37,7 +37,7 @@ fn history(size: u64) -> (Ledger, Vec<Bytes>) {
     (ledger, leaves)
 }
 
-/// The same, with leaves that are made in pairs, one pair a second.
+/// Like `history`, but each pair of leaves shares a timestamp, one second after the previous pair.
 fn timed_history(size: u64) -> (Ledger, Vec<Bytes>) {
     let mut ledger = Ledger::new();
     let mut leaves = Vec::new();
@@ -127,7 +127,7 @@ fn a_history_is_read_back_leaf_by_leaf_and_any_damage_of_it_is_named() {
         assert_eq!(
             read.len() as u64,
             BUNDLE + 1,
-            "the whole bundle before it, and the error"
+            "the leaves of the preceding bundle, then the error"
         );
         assert!(read[BUNDLE as usize].is_err());
     }
@@ -164,7 +164,7 @@ async fn a_node_goes_on_from_a_history_and_a_new_node_gets_all_of_it_also_when_i
         BTreeMap::from([(1, Member::new(at.to_string()))]),
     );
     let node = run(settings(first.path(), 1), at).await;
-    // Founding it again does nothing: it is part of a cluster.
+    // Initializing again is a no-op, because the node already belongs to a cluster.
     let members = BTreeMap::from([(1, Member::new(at.to_string()))]);
     node.consensus.initialize(members).await.unwrap();
     let written = node
@@ -183,7 +183,7 @@ async fn a_node_goes_on_from_a_history_and_a_new_node_gets_all_of_it_also_when_i
         if holding.bundles == 40 && holding.is_whole() {
             break;
         }
-        // Killed in the middle as soon as it has something, and half a bundle left lying about.
+        // Kill the node in mid-transfer, and leave a partial bundle on its disk.
         if kills < 3 && (1..40).contains(&(holding.bundles - holding.missing)) {
             kills += 1;
             joined.kill().await;
@@ -196,7 +196,7 @@ async fn a_node_goes_on_from_a_history_and_a_new_node_gets_all_of_it_also_when_i
     assert!(node.consensus.holding_of(2, DEADLINE).await.unwrap().is_whole());
     check_entries(&joined.consensus, &history.1).await;
     let files = std::fs::read_dir(second.path().join("tlog")).unwrap();
-    assert_eq!(files.count(), 40, "nothing unfinished is left");
+    assert_eq!(files.count(), 40, "no temporary files remain");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -208,11 +208,12 @@ async fn the_first_entry_since_a_time_is_found_wherever_it_is_in_the_log() {
     let members = BTreeMap::from([(1, Member::new(at.to_string()))]);
     write(&settings(folder.path(), 1), &history, members);
     let node = run(settings(folder.path(), 1), at).await;
-    eventually("the index is whole", || {
+    eventually("the index is complete", || {
         (node.consensus.status().indexed == size).then_some(())
     })
     .await;
-    // Of a pair the first, of a moment between two pairs the next one, at the edges of bundles as within them.
+    // A pair's timestamp finds its first entry, and a time between pairs finds the next pair, both within bundles and
+    // at their boundaries.
     for entry in [0, 2, 300, BUNDLE - 2, BUNDLE, BUNDLE + 2, 2 * BUNDLE, size - 2] {
         let at = 1000 * (1 + entry / 2);
         for at in [at, at - 999] {
@@ -228,7 +229,7 @@ async fn the_first_entry_since_a_time_is_found_wherever_it_is_in_the_log() {
     );
 }
 
-/// Folders of two nodes that have the same history of some bundles, and where the nodes are.
+/// Writes the same multi-bundle history for two nodes. Returns their directories, their addresses and the history.
 fn two_with_a_history() -> ([tempfile::TempDir; 2], [SocketAddr; 2], (Ledger, Vec<Bytes>)) {
     let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     let addresses = [address(), address()];
@@ -260,7 +261,7 @@ async fn a_damaged_bundle_is_named_when_it_is_read_and_fetched_again_when_it_was
     let mended = run(settings(folders[0].path(), 1), addresses[0]).await;
     assert_eq!(mended.consensus.holding().missing, 1);
     let _other = run(settings(folders[1].path(), 2), addresses[1]).await;
-    eventually("the bundle is here again", || {
+    eventually("the bundle is refetched", || {
         mended.consensus.holding().is_whole().then_some(())
     })
     .await;
@@ -272,7 +273,7 @@ async fn the_last_node_that_holds_the_log_cannot_be_let_go_before_the_others_hav
     let (folders, addresses, _) = two_with_a_history();
     let bundle = |folder: &tempfile::TempDir| folder.path().join("tlog/00000000000000000002.bundle");
     std::fs::remove_file(bundle(&folders[1])).unwrap();
-    // The holder cannot give it away yet.
+    // Corrupt the only copy of the bundle, so that it cannot be fetched yet.
     let whole = std::fs::read(bundle(&folders[0])).unwrap();
     let mut damaged = whole.clone();
     damaged[1000] ^= 1;
@@ -299,7 +300,7 @@ async fn the_last_node_that_holds_the_log_cannot_be_let_go_before_the_others_hav
     }
     assert_eq!(lacking.consensus.membership().borrow().voters.len(), 2);
 
-    // Who cannot be asked counts as one that has nothing.
+    // A node that cannot be queried is assumed to hold no bundles.
     let nobody = lacking
         .consensus
         .log_survives_with(&BTreeSet::from([9]), DEADLINE)
@@ -334,11 +335,12 @@ async fn a_crash_right_after_a_received_snapshot_got_its_name_goes_on_from_it() 
             .filter(|index| index + 45 > view.raft_index)
     })
     .await;
-    // What an installation leaves when it ends there: the Raft log still has what was before.
+    // Simulate an installation interrupted after the rename: the snapshot is in place, but the Raft log is still the
+    // old one.
     let snapshot = newest(&cluster.folder(leader).join("snap"));
     let place = cluster.folder(away).join("snap").join(snapshot.file_name().unwrap());
     std::fs::copy(&snapshot, place).unwrap();
-    // Alone, so that nobody sends it anything.
+    // Start the node alone, so that it receives nothing from its peers.
     let others: Vec<usize> = (0..3).filter(|at| *at != away).collect();
     for at in &others {
         cluster.kill(*at).await;
@@ -350,11 +352,11 @@ async fn a_crash_right_after_a_received_snapshot_got_its_name_goes_on_from_it() 
         cluster.start(at).await;
     }
     cluster.leader().await;
-    eventually("it has caught up", || {
+    eventually("the node has caught up", || {
         (cluster.at(away).view().log_size >= view.log_size).then_some(())
     })
     .await;
-    eventually("it holds everything", || {
+    eventually("the node has all bundles", || {
         cluster.at(away).holding().is_whole().then_some(())
     })
     .await;
@@ -362,7 +364,7 @@ async fn a_crash_right_after_a_received_snapshot_got_its_name_goes_on_from_it() 
     assert_eq!(all_entries(cluster.at(away)).await.len() as u64, view.log_size);
 }
 
-/// A call to node 1 of the cluster, as node 2 would make it.
+/// Builds a request from node 2 to node 1.
 fn call<T>(message: T) -> tonic::Request<T> {
     let mut call = tonic::Request::new(message);
     let cluster = CLUSTER.to_string();
@@ -417,7 +419,7 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
                     message.progress,
                     Some(pb::snapshot_progress::Progress::Received(_))
                 )),
-                Ok(None) => panic!("no answer"),
+                Ok(None) => panic!("the stream ended without an error"),
                 Err(status) => break status,
             }
         };
@@ -431,7 +433,7 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
     assert_eq!(node.consensus.status().fatal, None);
 }
 
-/// How fast a node starts with a long history, and how fast a new one gets it, with three nodes on one disk:
+/// Measures startup with a long history and a new node's catch-up, with three nodes on one disk:
 /// `cargo test --release -p portcullis-consensus --test cluster -- --ignored --nocapture measure`
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "manual: measures; takes a minute and 2 GB of disk"]
@@ -464,7 +466,7 @@ async fn measure_start_and_catch_up() {
     let member = Member::new(addresses[2].to_string());
     leader.add_learner(3, member, 4 * DEADLINE).await.unwrap();
     eprintln!("snapshot installed after {} ms", begun.elapsed().as_millis());
-    eventually("it holds everything", || {
+    eventually("the node has all bundles", || {
         let holding = joined.consensus.holding();
         (holding.bundles > 0 && holding.is_whole()).then_some(())
     })

@@ -1,4 +1,4 @@
-//! Puts the decision before every service of the node's one port.
+//! Tower middleware that authorizes requests to every service on the node's single port.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -19,20 +19,20 @@ use tower::{Layer, Service};
 use super::{Access, INTERNAL, Peer, Proof, Shown, methods};
 use crate::telemetry::calls::{Durations, Timed};
 
-/// The metadata in which a node says who it is.
+/// The metadata key in which a calling node states its ID.
 const FROM: &str = "portcullis-from";
-/// The metadata of a call that no person has asked for.
+/// Marks a call that no user action triggered, so that it does not count as session activity.
 const BACKGROUND: &str = "portcullis-background";
 
 /// A retry of a call for another cluster can succeed, since it may reach another node.
 const RETRY_ELSEWHERE: Duration = Duration::from_millis(250);
 
-/// Figures for Prometheus. Whoever may see how a node is may have them.
+/// Path of the Prometheus endpoint. Requires permission to read the node's status.
 pub const METRICS: &str = "/metrics";
-/// What that takes.
+/// The method whose permission also covers the metrics endpoint.
 const LIKE_METRICS: &str = "/portcullis.v1.ClusterService/GetNodeStatus";
 
-/// Lets through what is admitted, with what is known of the caller, and measures how long answers take.
+/// A layer that authorizes requests, attaches the caller's identity and records response latency.
 #[derive(Debug, Clone)]
 pub struct Guard {
     access: Access,
@@ -42,7 +42,7 @@ pub struct Guard {
 }
 
 impl Guard {
-    /// By these rules, into these figures.
+    /// Creates a guard that authorizes with `access` and records call durations in `latencies`.
     pub fn new(access: Access, calls: Durations) -> Self {
         Self {
             access,
@@ -52,7 +52,7 @@ impl Guard {
         }
     }
 
-    /// Takes the word of these reverse proxies for where a request comes from.
+    /// Trusts the `X-Forwarded-*` headers of these reverse proxies.
     #[must_use]
     pub fn behind(self, proxies: &[IpAddr]) -> Self {
         Self {
@@ -61,7 +61,7 @@ impl Guard {
         }
     }
 
-    /// Refuses public calls that name another cluster than this one.
+    /// Rejects public API calls that are addressed to a different cluster.
     pub(crate) fn in_cluster(self, cluster: ClusterId) -> Self {
         let cluster = Some(cluster);
         Self { cluster, ..self }
@@ -86,7 +86,7 @@ impl Guard {
     }
 }
 
-/// Services behind the guard.
+/// A service wrapped by the guard.
 #[derive(Debug, Clone)]
 pub struct Guarded<S> {
     guard: Guard,
@@ -120,7 +120,7 @@ where
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let mut peer = request.extensions().get::<Peer>().cloned().unwrap_or_default();
         if let Some(client) = forwarded(&peer, request.headers(), &self.guard.proxies) {
-            // The console's own calls find it there.
+            // The web console reads this extension for its own API calls.
             request.extensions_mut().insert(client.clone());
             peer = client;
         }
@@ -156,7 +156,7 @@ where
                 let checked = self.guard.check_cluster(named);
                 checked.and_then(|()| self.guard.access.admit(&peer, path, header(FROM), secret))
             }
-            // A page in a browser can send others wherever it likes, but not these.
+            // Prevents CSRF: a web page can send other content types to any origin, but not gRPC.
             _ => Err(Status::invalid_argument("this endpoint requires gRPC over HTTP/2")),
         };
         match admitted {
@@ -175,12 +175,12 @@ where
     }
 }
 
-/// The client behind a trusted proxy. It has neither the proxy's name nor the rights of this machine.
+/// Returns the client behind a trusted proxy. The client inherits neither the proxy's identity nor loopback privileges.
 fn forwarded(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Option<Peer> {
     proxy
         .address
         .filter(|address| trusted.contains(&address.ip().to_canonical()))?;
-    // The proxy has added the last one; the client may have sent the others.
+    // Trust only the last value, which the proxy appended; the client may have sent the others.
     let last = |name: &str| {
         Some(
             headers
@@ -204,14 +204,14 @@ fn forwarded(proxy: &Peer, headers: &HeaderMap, trusted: &[IpAddr]) -> Option<Pe
     })
 }
 
-/// Tells a program that speaks HTTP why it gets nothing.
+/// Builds a 403 response with the reason as plain text.
 fn forbidden(status: &Status) -> Response<Body> {
     let mut response = Response::new(Body::new(format!("{}\n", status.message())));
     *response.status_mut() = StatusCode::FORBIDDEN;
     response
 }
 
-/// Sends a browser to the same page with encryption, which the same port speaks.
+/// Redirects to the same URL over HTTPS, which the same port serves.
 fn encrypted(request: &Request<Body>) -> Response<Body> {
     let host = request
         .headers()

@@ -24,8 +24,8 @@ const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The first byte that a TLS client sends.
 const TLS_HANDSHAKE_RECORD: u8 = 0x16;
 
-/// Authenticates incoming connections with `identity`. `plain`: whether loopback clients may still connect in plaintext and claim
-/// any name.
+/// Authenticates incoming connections with `identity`. If `allow_plaintext` is set, loopback clients may connect
+/// without TLS and claim any name.
 pub fn greeted(incoming: Incoming, identity: Identity, plain: bool, connections: Connections) -> Incoming {
     authenticate_incoming(incoming, identity, plain, connections, Monitor::default())
 }

@@ -1,4 +1,5 @@
-//! Which role may call which method: the one table. A method of the contract without a row fails a test, and is for nobody but nodes.
+//! The RBAC table, which maps each API method to its permitted callers. A method without a row is restricted to nodes,
+//! and fails a test.
 
 use portcullis_domain::access::Role::{
     self, Administrator, Analyst, Auditor, Device, FoodSafety, ImageAnalyst, Monitor, Observer, Officer, Operator,
@@ -15,20 +16,20 @@ use portcullis_domain::targeting::Action;
 use portcullis_domain::user::UserChange;
 use portcullis_domain::visit::Agency;
 
-/// Who may call a method.
+/// The callers that may use a method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Who {
-    /// Whoever asks, named or not: people log in with it.
+    /// Any caller, even an unauthenticated one. Used for login methods.
     Anybody,
-    /// Whoever has proved a name.
+    /// Any authenticated caller.
     Everybody,
-    /// Devices of lanes, and who speaks for them.
+    /// Lane devices, and callers that act on their behalf.
     Devices,
-    /// These roles.
+    /// Callers with one of these roles.
     Roles(&'static [Role]),
 }
 
-/// Who reads containers, lanes and alarms.
+/// Roles that read containers, lanes and alarms.
 const READERS: &[Role] = &[
     Viewer,
     Officer,
@@ -40,7 +41,7 @@ const READERS: &[Role] = &[
     Administrator,
     Observer,
 ];
-/// Who reads policies, models and what is derived from scores.
+/// Roles that read policies, models and data derived from scores.
 const POLICY_READERS: &[Role] = &[
     Viewer,
     Officer,
@@ -51,7 +52,7 @@ const POLICY_READERS: &[Role] = &[
     Administrator,
     Observer,
 ];
-/// Who reads metrics and status.
+/// Roles that read metrics and status.
 const WATCHERS: &[Role] = &[
     Viewer,
     Officer,
@@ -66,7 +67,7 @@ const WATCHERS: &[Role] = &[
     Monitor,
     ImageAnalyst,
 ];
-/// Who reads the decision log, which includes grants and logins.
+/// Roles that read the decision log, which includes grants and logins.
 const LOG_READERS: &[Role] = &[
     Viewer,
     Officer,
@@ -78,30 +79,30 @@ const LOG_READERS: &[Role] = &[
     Administrator,
 ];
 pub(crate) const JUDGES: &[Role] = &[Officer, SeniorOfficer];
-/// Who may know why containers are selected, and read names and notes.
+/// Roles that read selection reasons, names and notes.
 pub(crate) const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
-/// Who sees X-ray images. The handlers limit image analysts to those that they are given.
+/// Roles that view X-ray images. The handlers limit image analysts to their assigned images.
 const IMAGE_READERS: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, ImageAnalyst];
-/// Who places and lifts holds, and who lists them. The handlers limit each agency to its own.
+/// Roles that place and lift holds; `HOLD_READERS` list them. The handlers limit each agency to its own holds.
 const HOLDERS: &[Role] = &[Officer, SeniorOfficer, FoodSafety, Police];
 const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSafety, Police];
-/// Who maintains rules and watch lists.
+/// Roles that maintain rules and watch lists.
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
 const GATES: &[Role] = &[System, Operator];
 const GATES_AND_CLERKS: &[Role] = &[System, Operator, Role::Clerk];
 pub(crate) const CLERKS: &[Role] = &[Role::Clerk];
-/// Who moves and cancels vessel calls.
+/// Roles that move and cancel vessel calls.
 const PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
-/// Who submits the records of installed scanners.
+/// Roles that submit the records of installed scanners.
 pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
-/// Who practises on cleared scans.
+/// Roles that practise on cleared scans.
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
 const RUNS: &[Role] = &[Operator, Administrator];
 const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
 const TRAINERS: &[Role] = &[Analyst, Administrator];
 
-/// These roles and the worker, for a method that a backup or training calls.
+/// Adds the worker role to a list of roles, for methods that backup or training jobs call.
 macro_rules! with_worker {
     ($roles:expr) => {{
         const OTHERS: &[Role] = $roles;
@@ -119,7 +120,7 @@ const fn pad_with_worker<const N: usize>(roles: &[Role]) -> [Role; N] {
     all
 }
 
-/// Every method of the contract, and who may call it.
+/// Every API method with its permitted callers, sorted by name.
 pub const METHODS: &[(&str, Who)] = &[
     ("AccessService/BindAccount", Who::Roles(&[Administrator])),
     ("AccessService/ExplainAccess", Who::Everybody),
@@ -193,7 +194,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("InspectionService/RecordExit", Who::Roles(GATES_AND_CLERKS)),
     ("InspectionService/ReportDeparture", Who::Roles(GATES)),
     ("InspectionService/ReserveInspection", Who::Roles(JUDGES)),
-    // Each command in it is looked at by itself.
+    // Each command in the batch is also authorized individually.
     (
         "InspectionService/Submit",
         Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
@@ -307,7 +308,7 @@ pub const METHODS: &[(&str, Who)] = &[
         "RecoveryService/ReportStopped",
         Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
-    // All of them read the transparency report; the service checks the roles for the others.
+    // All these roles may read the transparency report; the service checks the roles for other reports.
     (
         "ReportService/GetReport",
         Who::Roles(&[
@@ -364,7 +365,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ScannerGatewayService/SendHeartbeat", Who::Roles(SUBMITTERS)),
     ("SearchService/SearchInspections", with_worker!(READERS)),
     ("SharingService/AddPartner", Who::Roles(TARGETERS)),
-    // The share names its one caller, who needs no role.
+    // Each share specifies its only permitted caller, who needs no role.
     ("SharingService/EvaluateBlinded", Who::Everybody),
     ("SharingService/GetEdition", Who::Everybody),
     ("SharingService/GrantShare", Who::Roles(&[SeniorOfficer])),
@@ -432,24 +433,24 @@ pub const METHODS: &[(&str, Who)] = &[
     ("WebhookService/TestWebhook", Who::Roles(RUNS)),
 ];
 
-/// Services that say nothing of the port: whether a node is well, and what can be asked.
+/// Health checks and reflection, which expose no port data.
 const PUBLIC: [&str; 3] = [
     "/grpc.health.v1.Health/",
     "/grpc.reflection.v1.ServerReflection/",
     "/grpc.reflection.v1alpha.ServerReflection/",
 ];
 
-/// Whether a method is for anybody, named or not.
+/// Returns whether a method needs no authentication.
 pub fn is_public(path: &str) -> bool {
     PUBLIC.iter().any(|service| path.starts_with(service)) || who(path) == Some(Who::Anybody)
 }
 
-/// Whether a path is that of a gRPC method. Everything else is a page.
+/// Returns whether a path is a gRPC method rather than a web page.
 pub fn is_call(path: &str) -> bool {
     path.starts_with("/portcullis.") || path.starts_with("/grpc.")
 }
 
-/// Whether a person may have an answer from a node that is cut off from the others, and so knows of no later revocation.
+/// Returns whether a person may call the method on a partitioned node, which may have missed recent revocations.
 pub fn is_about_health(path: &str) -> bool {
     matches!(
         path.strip_prefix("/portcullis.v1."),
@@ -465,7 +466,7 @@ pub fn is_about_health(path: &str) -> bool {
     )
 }
 
-/// Whether a method reports on containers of all terminals, and so is not for a reader that is limited to some.
+/// Returns whether a method reports on containers of all terminals, and is therefore denied to terminal-scoped readers.
 pub(super) fn reads_whole_port(path: &str) -> bool {
     matches!(
         path.strip_prefix("/portcullis.v1."),
@@ -478,15 +479,16 @@ pub(super) fn reads_whole_port(path: &str) -> bool {
     )
 }
 
-/// Whether nodes may call a method: they read what auditors read, and pass on what the leader has to do to the cluster. They grant
-/// nothing, announce nothing and judge nothing.
+/// Returns whether a node identity may call a method. Nodes have an auditor's read access and forward cluster
+/// operations to the leader. They cannot grant roles, announce containers or adjudicate.
 pub fn is_for_nodes(path: &str) -> bool {
     match who(path) {
         Some(Who::Roles(roles)) => {
-            // Root's ways out when no administrator or independent officer is left. The handlers limit each.
+            // Emergency access for the machine's root user when no administrator or independent officer is left. Each
+            // handler restricts it further.
             let for_root = ["/CreateLoginLink", "/ResetUser", "/ConfirmUser", "/AcknowledgeAlarm"];
             let root = for_root.into_iter().any(|method| path.ends_with(method));
-            // Only what the log names by its digest can be imported.
+            // Imports are safe because they accept only data whose digest is in the log.
             let import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
             import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || root
         }
@@ -495,7 +497,7 @@ pub fn is_for_nodes(path: &str) -> bool {
     }
 }
 
-/// The full name of a method in the table, by the path of its call.
+/// Returns the fully qualified name of the method at `path`, if it is in the table.
 pub fn known(path: &str) -> Option<&'static str> {
     static NAMES: std::sync::OnceLock<Vec<String>> = std::sync::OnceLock::new();
     let names = NAMES.get_or_init(|| {
@@ -509,7 +511,7 @@ pub fn known(path: &str) -> Option<&'static str> {
     Some(&names[row])
 }
 
-/// Who may call a method, by the path of its call; `None` for one that is not in the table.
+/// Returns the permitted callers of the method at `path`, or `None` if it is not in the table.
 pub fn who(path: &str) -> Option<Who> {
     let method = path.strip_prefix("/portcullis.v1.")?;
     let row = METHODS.binary_search_by_key(&method, |(name, _)| name).ok()?;
@@ -525,7 +527,7 @@ pub(crate) fn roles_of(agency: Agency) -> &'static [Role] {
     }
 }
 
-/// Who may ask for a command, by the method that it comes from.
+/// Returns the callers that may submit a command, based on the corresponding API method.
 pub fn of_command(body: &ExternalBody) -> Who {
     let method = match body {
         ExternalBody::Announce(_) => "InspectionService/Announce",
@@ -725,7 +727,7 @@ mod tests {
         assert_eq!(
             table,
             contract.into_iter().collect::<Vec<_>>(),
-            "in the order of the alphabet"
+            "the table must be complete and sorted"
         );
         for role in Role::ALL.iter().filter(|role| **role != Role::Device) {
             let used = |who: Who| matches!(who, Who::Roles(roles) if roles.contains(role));

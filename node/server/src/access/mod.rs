@@ -51,30 +51,30 @@ use crate::clock::PortTime;
 use crate::log_throttle::LogThrottle;
 pub use crate::peer::{Peer, Proof};
 
-/// What is refused is told this often at most.
+/// Minimum time between log messages about rejected calls or connections.
 const SAID_EVERY: Duration = Duration::from_secs(10);
-/// How often whoever follows something is looked at.
+/// How often the caller of an open stream is reauthorized.
 const LOOK: Duration = Duration::from_millis(500);
-/// Calls between nodes.
+/// Path prefix of node-to-node calls.
 const INTERNAL: &str = "/portcullis.internal.v1.";
-/// Those that say in the name of which node they speak.
+/// Path prefix of Raft calls, which must identify the calling node.
 const RAFT: &str = "/portcullis.internal.v1.Raft/";
 
-/// On a request that another node has passed on, with the name that was proved to it.
+/// Metadata key that marks a request as forwarded by another node, which has authenticated its principal.
 pub const PASSED_ON: &str = "portcullis-passed-on";
 
-/// Who makes a call. Handlers find it in the request.
+/// The identity of a caller, which handlers extract from the request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Caller {
-    /// Under which name.
+    /// The authentication result.
     pub proof: Proof,
-    /// By which session, if it is not a certificate.
+    /// The session's digest, if the caller used a session instead of a certificate.
     pub session: Option<Digest>,
-    /// Another node has taken the call, and passes it on.
+    /// Whether the call is marked as forwarded by another node.
     pub passed_on: bool,
 }
 
-/// What the guard has found out about a caller.
+/// The authentication result, which the guard attaches as a request extension.
 #[derive(Debug, Clone, Default)]
 pub struct Known {
     proof: Proof,
@@ -97,10 +97,10 @@ impl Caller {
         }
     }
 
-    /// Whether it may say that it is this node.
+    /// Checks that the caller may act as `node`.
     ///
     /// # Errors
-    /// For the caller.
+    /// Fails with `PermissionDenied` if authentication is required and the caller lacks that node's certificate.
     pub fn speaks_for(&self, node: NodeId) -> Result<(), Status> {
         match &self.proof {
             Proof::Claimed => Ok(()),
@@ -109,10 +109,11 @@ impl Caller {
         }
     }
 
-    /// Whether it may attach as this device: as itself, or with the role that the guard has looked for.
+    /// Checks that the caller may attach as `device`. A device may attach only as itself; for other callers, the guard
+    /// has already checked the role.
     ///
     /// # Errors
-    /// For the caller.
+    /// Fails with `PermissionDenied` if the certificate belongs to a different device.
     pub fn attaches_as(&self, device: &DeviceId) -> Result<(), Status> {
         match &self.proof {
             Proof::Proved(name) if name.kind == NameKind::Device && name.id.as_str() != device.as_str() => {
@@ -122,13 +123,14 @@ impl Caller {
         }
     }
 
-    /// The name in the log, such as `node-1.root`, of a caller with a node's certificate. No role gives access to that key.
+    /// Returns the log principal, such as `node-1.root`, for a caller with a node's certificate. No role gives access
+    /// to a node's private key.
     pub(crate) fn node_principal(&self, capacity: &str) -> Option<Principal> {
         let Proof::Proved(name) = &self.proof else { return None };
         Principal::new(format!("{}.{capacity}", name.node()?)).ok()
     }
 
-    /// The name that a person or system has proved.
+    /// Returns the caller's authenticated name, unless the caller is a node.
     pub fn proved(&self) -> Option<&Name> {
         match &self.proof {
             Proof::Proved(name) if name.kind != NameKind::Node => Some(name),
@@ -136,7 +138,8 @@ impl Caller {
         }
     }
 
-    /// Who stands in the log, whatever the request says: the proved name, or a claim that looks like none.
+    /// Returns the principal to record in the log. An authenticated name overrides `claimed`. Otherwise the claim is
+    /// kept distinguishable from authenticated names, unless a node forwarded the call.
     pub fn principal(&self, said: Principal) -> Principal {
         match (self.proved(), &self.proof) {
             (Some(name), _) => Principal::new(name.to_string()).unwrap_or(said),
@@ -150,15 +153,15 @@ fn denied(why: &str) -> Status {
     status::denied(Code::PermissionDenied, "NOT_PERMITTED", why)
 }
 
-/// Decides about calls. Clones are the same.
+/// Authorizes calls. Clones share state.
 #[derive(Clone)]
 pub struct Access {
     consensus: Consensus,
-    /// Whoever this node's file names: for the time in which the ledger has no roles yet.
+    /// The administrator from this node's configuration, who has full access until the ledger has an administrator.
     first: Option<Name>,
     calls: Calls,
     sessions: Sessions,
-    /// Whether this node hears a majority of the others.
+    /// Whether this node is in contact with a quorum.
     quorum: watch::Receiver<bool>,
     said: LogThrottle,
     monitor: Monitor,
@@ -171,7 +174,7 @@ impl std::fmt::Debug for Access {
 }
 
 impl Access {
-    /// By the roles of this ledger.
+    /// Creates an authorizer that uses the roles granted in the ledger.
     pub fn new(
         consensus: Consensus,
         first: Option<Name>,
@@ -190,18 +193,18 @@ impl Access {
         }
     }
 
-    /// Reports what it refuses there.
+    /// Reports rejected calls to `monitor`.
     #[must_use]
     pub fn monitored_by(self, monitor: Monitor) -> Self {
         Self { monitor, ..self }
     }
 
-    /// Where security events go.
+    /// Returns the security event monitor.
     pub fn monitor(&self) -> &Monitor {
         &self.monitor
     }
 
-    /// Whether a call goes on. `from`: the node that it says to come from.
+    /// Authenticates, rate-limits and authorizes a call. `from` is the node ID that the call claims to come from.
     fn admit(&self, peer: &Peer, path: &str, from: Option<&str>, shown: Option<Shown<'_>>) -> Result<Known, Status> {
         let Some(shown) = shown else {
             return self.admit_peer(peer, path, from).map(|()| Known {
@@ -220,7 +223,7 @@ impl Access {
                 let session = Some(session);
                 Ok(Known { proof, session })
             }
-            // Whoever logs in again may still show the old one.
+            // A user who is logging in again may still present an expired session.
             Err(_) if methods::is_public(path) => {
                 self.admit_peer(peer, path, None)?;
                 let proof = peer.proof.clone();
@@ -228,7 +231,7 @@ impl Access {
             }
             Err(status) => {
                 self.calls.refused(peer);
-                // A page that is left open goes on refreshing itself for a moment.
+                // Ignore background calls: an open page keeps refreshing briefly after its session expires.
                 if shown.is_use {
                     self.monitor.authentication_failed(peer, status.message());
                 }
@@ -299,7 +302,7 @@ impl Access {
             return Err(status::unavailable("NO_QUORUM", why, SAID_EVERY / 10));
         }
         let Some(who) = methods::who(path) else {
-            // gRPC has its own answer for methods that are not there.
+            // Let gRPC reject unknown methods as unimplemented.
             return Ok(());
         };
         self.consensus
@@ -315,7 +318,7 @@ impl Access {
             .map_err(|why: String| denied(&why))
     }
 
-    /// What a caller may read. Nodes read what auditors read, unless they pass on somebody's call.
+    /// Returns the caller's read permissions. Nodes have an auditor's permissions, except on forwarded calls.
     pub(crate) fn reader(&self, caller: &Caller) -> Reader {
         match (&caller.proof, caller.proved()) {
             (_, Some(name)) => self.consensus.peek(|ledger| self.reader_named(ledger, name)),
@@ -333,7 +336,8 @@ impl Access {
         }
     }
 
-    /// The refusal that the ledger would give if the container of another terminal were not in the port.
+    /// If the command targets a container at a terminal that the caller cannot see, returns the ledger's refusal for an
+    /// unknown container.
     fn as_unknown(&self, ledger: &Ledger, name: &Name, body: &ExternalBody) -> Option<Refusal> {
         let (equipment, why) = match body {
             ExternalBody::Amend { equipment, .. } | ExternalBody::Withdraw { equipment, .. } => {
@@ -356,7 +360,7 @@ impl Access {
         })
     }
 
-    /// Whether somebody may, and else why not.
+    /// Checks that `name` is among the allowed callers, and returns the reason if not.
     fn decide(&self, ledger: &Ledger, name: &Name, who: Who) -> Result<(), String> {
         let roles = match who {
             Who::Anybody | Who::Everybody => return Ok(()),
@@ -373,7 +377,7 @@ impl Access {
         }
     }
 
-    /// Whether somebody has one of these roles, at any terminal.
+    /// Returns whether the caller has one of these roles at any terminal.
     pub fn has_role(&self, caller: &Caller, roles: &[Role]) -> bool {
         match (&caller.proof, caller.proved()) {
             (Proof::Claimed, _) => true,
@@ -384,7 +388,7 @@ impl Access {
         }
     }
 
-    /// Every method that somebody may call, at one terminal at least.
+    /// Returns the methods that the caller may use at one or more terminals.
     pub fn methods_of(&self, caller: &Caller) -> Vec<String> {
         let may = |who: Who| match (&caller.proof, caller.proved()) {
             (Proof::Claimed, _) => true,
@@ -395,7 +399,7 @@ impl Access {
         allowed.map(|(method, _)| (*method).to_owned()).collect()
     }
 
-    /// Resolves when somebody may not do any more what is going on, with why.
+    /// Resolves with an error status once the caller's session ends or the caller is no longer authorized for `path`.
     pub async fn ended(self, caller: Caller, path: &'static str) -> Status {
         let Some(name) = caller.proved() else {
             return std::future::pending().await;
@@ -415,16 +419,16 @@ impl Access {
         }
     }
 
-    /// Whether it is whom this node's file names, in a cluster that has no administrator yet.
+    /// Returns whether `name` is this node's configured administrator and the cluster has no administrator yet.
     fn is_first(&self, ledger: &Ledger, name: &Name) -> bool {
         let has_one = ledger.holds(Rule::AccessIsGranted) && ledger.administrators() > 0;
         !has_one && self.first.as_ref() == Some(name)
     }
 
-    /// Whoever speaks for devices by a role needs it at the terminal of their lane.
+    /// Checks that a caller acting on behalf of devices has the device role at the lane's terminal.
     ///
     /// # Errors
-    /// For the caller.
+    /// Fails with `PermissionDenied` if the caller lacks the role there.
     pub fn attaches_to(&self, caller: &Caller, lane: LaneId) -> Result<(), Status> {
         let Some(name) = caller.proved().filter(|name| name.kind != NameKind::Device) else {
             return Ok(());
@@ -440,10 +444,11 @@ impl Access {
         })
     }
 
-    /// What a command is about may belong to a terminal at which the caller has no role. Puts the proved name into it.
+    /// Sets the command's principal from the caller's identity, and checks the caller's role at every terminal that the
+    /// command affects.
     ///
     /// # Errors
-    /// For the caller.
+    /// Fails if the caller lacks a required role. A container at another terminal may be reported as unknown instead.
     pub fn sign(&self, caller: &Caller, command: &mut ExternalCommand) -> Result<(), Status> {
         command.principal = caller.principal(command.principal.clone());
         let Some(name) = caller.proved() else { return Ok(()) };
@@ -487,7 +492,7 @@ impl Access {
     }
 }
 
-/// A name that nobody has proved never looks in the log like one that was.
+/// Prefixes an unauthenticated principal with `claimed/` if it could be mistaken for an authenticated name in the log.
 fn marked(principal: Principal) -> Principal {
     if principal.as_str().parse::<Name>().is_err() {
         return principal;
@@ -497,16 +502,16 @@ fn marked(principal: Principal) -> Principal {
     Principal::new(marked).unwrap_or(principal)
 }
 
-/// What a name may read by its grants.
+/// Returns the read permissions that follow from a name's grants.
 pub(crate) fn reader_by_grants(ledger: &Ledger, name: &Name) -> Reader {
     let grants = ledger.grants().map(|(grant, _)| grant);
     Reader::with_grants(grants.filter(|grant| grant.name == *name))
 }
 
-/// Why somebody may not do what these roles may.
+/// Explains that `name` has none of `roles`, or has one only in another scope.
 pub(crate) fn missing(ledger: &Ledger, name: &Name, roles: &[Role]) -> String {
     match ledger.grant_for(name, roles, None) {
-        Some(elsewhere) => format!("that counts for another place: {elsewhere}"),
+        Some(elsewhere) => format!("the role is granted for a different scope: {elsewhere}"),
         None => format!("{name} has none of the roles that may do this: {}", words(roles)),
     }
 }

@@ -1,6 +1,8 @@
-//! Security monitoring: structured log events for a SIEM, a counter of each kind, and an alarm when one subject repeats itself.
+//! Security monitoring: structured log events for a SIEM, a counter per event kind, and an alarm when one subject
+//! causes too many events.
 //!
-//! There is one alarm a kind and not one a subject, so that an attacker with many addresses cannot fill the list of alarms.
+//! Alarms are keyed by kind rather than by subject, so that an attacker with many addresses cannot flood the alarm
+//! list.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,29 +20,29 @@ use crate::telemetry::metric::Figure;
 
 /// The target of the log events.
 const TARGET: &str = "portcullis::security";
-/// Events of one subject are counted over this long.
+/// The window over which each subject's events are counted.
 const WINDOW: Duration = Duration::from_secs(600);
-/// Subjects that are counted apart. Further ones are counted together.
+/// Maximum number of subjects tracked individually. Further subjects share one counter.
 const SUBJECTS_MAX: usize = 4096;
-/// Subjects of one threat whose alarms wait to be raised. Further ones are only in the node's log.
+/// Maximum number of pending alarms per threat. Further alarms appear only in the node's log.
 const DUE_MAX: usize = 16;
-/// Between two attempts to raise the alarms that are due.
+/// Interval between attempts to raise pending alarms.
 const RAISE_EVERY: Duration = Duration::from_millis(500);
-/// Characters of a detail, which may come from a caller.
+/// Event details are truncated to this length, because they may contain caller input.
 const DETAIL_MAX: usize = 200;
 
-/// Events within [`WINDOW`] that raise an alarm. Mistyped commands and expired sessions stay below them.
+/// Alarm thresholds, in events per [`WINDOW`]. High enough to tolerate mistyped commands and expired sessions.
 const AUTHENTICATION_FAILURES: u32 = 20;
 const DENIED_CALLS: u32 = 20;
 const FORGED_READINGS: u32 = 3;
 
-/// Watches for attacks and misuse on one node. Clones are the same.
+/// Detects attacks and misuse on one node. Clones share state.
 #[derive(Debug, Clone, Default)]
 pub struct Monitor(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// When each subject's window began, and its events since.
+    /// The start time and event count of each subject's current window.
     windows: HashMap<(Threat, String), (Instant, u32)>,
     totals: BTreeMap<Threat, u64>,
     /// Alarms that are not in the ledger yet.
@@ -48,7 +50,7 @@ struct State {
 }
 
 impl Monitor {
-    /// A certificate, session or login was refused.
+    /// Records a rejected certificate, session or login.
     pub fn authentication_failed(&self, peer: &Peer, why: &str) {
         self.note(
             Threat::Authentication,
@@ -59,7 +61,7 @@ impl Monitor {
         );
     }
 
-    /// A caller lacks the role for something.
+    /// Records a call that was denied for lack of a role.
     pub fn denied(&self, peer: &Peer, what: &str) {
         let subject = match &peer.proof {
             Proof::Proved(name) => name.to_string(),
@@ -68,12 +70,12 @@ impl Monitor {
         self.note(Threat::Denied, &subject, &address(peer), what, DENIED_CALLS);
     }
 
-    /// A reading that came in a device's name was not signed by it, or was replayed.
+    /// Records a reading that was replayed, or not signed by the device that it claims to come from.
     pub fn forged(&self, device: &str, why: &str) {
         self.note(Threat::Forgery, &format!("device/{device}"), "", why, FORGED_READINGS);
     }
 
-    /// Somebody has read a case or raw readings. `limit` of them raise the alarm.
+    /// Records that `name` read a case or raw readings. `limit` reads within the window raise an alarm.
     pub fn read(&self, name: &str, limit: u32) {
         self.note(Threat::BulkRead, name, "", "", limit);
     }
@@ -85,7 +87,8 @@ impl Monitor {
     fn note(&self, threat: Threat, subject: &str, source: &str, detail: &str, limit: u32) {
         let count = self.state().count(threat, subject);
         let event = threat.as_str();
-        // Single reads are in the access log. Beyond the limit only the counter goes on, so that nobody floods the log.
+        // Individual reads are already in the access log. Events beyond the limit are only counted, to prevent log
+        // flooding.
         if count <= limit && threat != Threat::BulkRead {
             let detail: String = detail.chars().take(DETAIL_MAX).collect();
             tracing::info!(target: TARGET, event, subject, source, detail, "security event");
@@ -107,7 +110,7 @@ impl Monitor {
         }
     }
 
-    /// The events of each kind since the start.
+    /// Returns a counter metric with the number of events of each kind since startup.
     pub fn figure(&self) -> Figure {
         let totals = self.state().totals.clone();
         let of = |threat: Threat| {
@@ -120,14 +123,14 @@ impl Monitor {
         Figure::counter("portcullis_security_events", help).with(Threat::ALL.map(of))
     }
 
-    /// Puts the alarms that are due into the ledger until `stop`. They wait while there is no quorum.
+    /// Proposes pending alarms to the ledger until `stop` is cancelled. Alarms stay pending while there is no quorum.
     pub async fn raise_alarms(self, consensus: Consensus, stop: CancellationToken) {
         while tokio::time::timeout(RAISE_EVERY, stop.cancelled()).await.is_err() {
             let due = self.state().due.clone();
             for (threat, mut details) in due {
                 let Some(detail) = details.pop_first() else { continue };
                 let alarm = AlarmKey::Security(threat);
-                // Before cluster version 3 there are only the log events.
+                // Before cluster version 3, security alarms are only logged.
                 if consensus.peek(|ledger| ledger.version() >= alarm.since().number()) {
                     let command = unstamped(
                         CommandBody::Cluster(ClusterCommand::RaiseAlarm {

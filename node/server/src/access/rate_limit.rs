@@ -120,7 +120,7 @@ impl Connections {
     /// Acquires a connection permit, which is released on drop.
     ///
     /// # Errors
-    /// If the caller has reached its limit.
+    /// Fails if the caller has reached its limit.
     pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooMany> {
         let is_proxy =
             |key: &LimitKey| matches!(key, LimitKey::From(address) if self.proxies.contains(&address.to_canonical()));

@@ -1,4 +1,4 @@
-//! People who show a session instead of a certificate.
+//! Authenticates users by a session token instead of a certificate.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,25 +18,26 @@ use super::Peer;
 use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 
-/// Where commands about sessions come from, as the log has it.
+/// The source ID of session commands in the decision log.
 pub const SOURCE: &str = "login";
-/// Before it is tried again to put on record that a session is used.
+/// Minimum time between attempts to record a session's activity.
 const AGAIN: Duration = Duration::from_secs(10);
 
-/// A session as a call shows it.
+/// The session token presented with a call.
 #[derive(Clone, Copy)]
 pub(super) struct Shown<'a> {
     pub(super) secret: &'a str,
-    /// A person made the call. A page that refreshes itself must not keep an unattended screen logged in.
+    /// Whether a user action caused the call. A page that refreshes itself must not keep an unattended screen logged
+    /// in.
     pub(super) is_use: bool,
 }
 
-/// The sessions that this node meets. Clones are the same.
+/// Validates sessions and records their activity. Clones share state.
 #[derive(Clone)]
 pub(super) struct Sessions {
     consensus: Consensus,
     port_time: PortTime,
-    /// When it was last asked to put the use of a session on record.
+    /// When this node last proposed an activity record for each session.
     told: Arc<Mutex<HashMap<Digest, Instant>>>,
 }
 
@@ -49,10 +50,10 @@ impl Sessions {
         }
     }
 
-    /// Whose session it is.
+    /// Validates a token, and returns the session's owner and digest.
     ///
     /// # Errors
-    /// For the caller, when it does not count.
+    /// Fails with `Unauthenticated` if the connection is not private, or the session is unknown or has ended.
     pub(super) fn of(&self, peer: &Peer, shown: Shown<'_>) -> Result<(Name, Digest), Status> {
         let refuse = |reason: &str, why: &str| status::denied(Code::Unauthenticated, reason, why);
         if !peer.is_private() {
@@ -79,7 +80,8 @@ impl Sessions {
         self.consensus.peek(|ledger| ledger.session(session, now).is_some())
     }
 
-    /// Puts on record that a session is used. Several nodes may say so at once: it is one request.
+    /// Records session activity in the ledger. Concurrent proposals from several nodes have the same request ID and are
+    /// deduplicated.
     fn record(&self, digest: Digest, session: &Session) {
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
         if told.get(&digest).is_some_and(|at| at.elapsed() < AGAIN) {
@@ -93,19 +95,19 @@ impl Sessions {
         };
         let consensus = self.consensus.clone();
         tokio::spawn(async move {
-            // Tried again with the next call.
+            // On failure, a later call retries.
             let _ = consensus.propose(vec![command]).await;
         });
     }
 }
 
-/// What whoever shows a session that does not count is told.
+/// Returns the error for an unknown or ended session.
 pub(super) fn ended() -> Status {
     let why = "this session has ended; log in again (`portcullis login`)";
     status::denied(Code::Unauthenticated, "SESSION_ENDED", why)
 }
 
-/// A command about sessions in the name of a person. `None` for what cannot stand in the log.
+/// Builds a session command on behalf of `name`. Returns `None` if the request ID or principal is invalid.
 fn command(request: String, name: &Name, body: ExternalBody) -> Option<portcullis_domain::command::Command> {
     let command = ExternalCommand {
         source: SourceId::new(SOURCE).ok()?,

@@ -10,7 +10,7 @@ use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutResult, Result};
 
 /// The timeout of a request without content, and of a pause in a download. It includes the client's own retries.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The slowest upload that succeeds, bytes per second. Up to eight uploads share a link.
+/// The lowest upload rate that does not time out. Up to eight uploads share a link.
 const SLOWEST: u64 = 2_000;
 
 async fn within<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {
@@ -23,14 +23,14 @@ async fn within<T>(timeout: Duration, request: impl Future<Output = Result<T>>) 
     })?
 }
 
-/// Limits a request without content, or the wait for the next item of a stream.
+/// Applies the default timeout to a request without a body, or to the next item of a stream.
 pub(crate) async fn timed<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
     within(TIMEOUT, request).await
 }
 
-/// The client does not report the progress of an upload, so the timeout grows with the size.
+/// Uploads an object. The timeout grows with its size, because the client does not report upload progress.
 ///
-/// A store that refuses overwrites may have this content already, which is a success without a result.
+/// Returns `Ok(None)` if the store rejects the write but already has identical content.
 pub(crate) async fn upload(store: &dyn ObjectStore, key: &Path, content: Bytes) -> Result<Option<PutResult>> {
     let timeout = TIMEOUT + Duration::from_secs(content.len() as u64 / SLOWEST);
     match within(timeout, store.put(key, content.clone().into())).await {
@@ -52,7 +52,7 @@ pub(crate) fn is_cold(error: &Error) -> bool {
         .any(|code| message.contains(code))
 }
 
-/// Continues for as long as data arrives.
+/// Downloads an object. A streamed download times out only when data stops arriving.
 pub(crate) async fn download(store: &dyn ObjectStore, key: &Path) -> Result<Bytes> {
     let response = timed(store.get(key)).await?;
     let object_store::GetResultPayload::Stream(mut stream) = response.payload else {

@@ -1,5 +1,5 @@
-//! The access log in backups. Each node has its own, and only one node may be backed up, so that node mirrors those of the others.
-//! A restore merges them all into one.
+//! Backs up and restores access logs. Each node has its own log, but operators might back up just one node, so that
+//! node mirrors the others' logs. A restore merges them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -11,11 +11,11 @@ use portcullis_domain::id::NodeId;
 use super::{CACHE, RunningNodes, make_private, names, read_or_empty};
 use crate::access_log::{Look, file_name_for};
 
-/// Within a data directory, a backup directory and the cache.
+/// Name of the access log subdirectory in a data directory, a backup and the cache.
 pub(super) const DIRECTORY: &str = "looks";
 /// The extension of a file of damaged lines.
 const DAMAGED: &str = "damaged";
-/// A mirror requests this much again, in case entries were written out of order.
+/// Each mirror update overlaps the previous one by this much, in case entries were written out of order.
 const OVERLAP_MS: u64 = 3_600_000;
 
 /// One day of one node's access log.
@@ -25,7 +25,7 @@ pub(super) struct DayFile {
     pub(super) path: PathBuf,
 }
 
-/// Whether this is the name of a day's file. Such a name is safe in a path.
+/// Returns whether `name` is a valid daily file name, which also makes it safe to use in a path.
 pub(super) fn is_day(name: &str) -> bool {
     chrono::NaiveDate::parse_from_str(name, "%Y-%m-%d.jsonl").is_ok()
 }
@@ -38,7 +38,7 @@ fn time_of(line: &str) -> Option<u64> {
     serde_json::from_str::<Look>(line).ok().map(|look| look.at_ms)
 }
 
-/// The node's own files, and its mirrors.
+/// Lists the node's own daily files and those mirrored from other nodes.
 pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>> {
     let mirrors = data_dir.join(CACHE).join(DIRECTORY);
     let others = names(&mirrors)?
@@ -55,7 +55,7 @@ pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>
     Ok(files)
 }
 
-/// An error in the access log must not prevent the backup of the decision log.
+/// Formats an error as a warning, because access log problems must not prevent a backup of the decision log.
 pub(super) fn incomplete(error: anyhow::Error) -> String {
     format!("the access log is incomplete: {error:#}")
 }
@@ -80,7 +80,7 @@ pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result
     Ok(())
 }
 
-/// Merges all access logs of a data directory or a backup directory into that of another.
+/// Merges all access logs under `from` into the access log under `to`. Each may be a data directory or a backup.
 pub(super) fn copy(from: &Path, own: NodeId, to: &Path) -> anyhow::Result<()> {
     for file in files(from, own)? {
         let lines = [

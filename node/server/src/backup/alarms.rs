@@ -1,4 +1,5 @@
-//! On every node: raises and clears the alarms that its backups have recorded in the data directory.
+//! Raises and clears backup alarms based on the status files that backups leave in the data directory. Runs on every
+//! node.
 
 use std::path::PathBuf;
 use std::time::Duration;

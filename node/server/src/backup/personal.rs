@@ -17,17 +17,16 @@ use tempfile::TempDir;
 use super::{Manifest, make_private, names, open, read_or_empty, salvage};
 use crate::personal::changes_of;
 
-/// References that are looked up together.
 const LOOKUPS: usize = 4096;
-/// The size of a full part. A damaged one is padded to it, so that the pages after it keep their places.
+/// The size of a full part. A damaged part is padded to its original size, so that later pages keep their offsets.
 pub(super) const PART_BYTES: usize = 4 << 20;
 
-/// The personal records that the log of a backup refers to and the backup lacks.
+/// Counts the personal records that a backup's log refers to but the backup does not contain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PersonalGap {
-    /// Their number.
+    /// The number of missing records.
     pub missing: u64,
-    /// The loss of this many was acknowledged before the backup.
+    /// How many of the missing records were acknowledged as lost before the backup.
     pub acknowledged: u64,
 }
 
@@ -41,27 +40,27 @@ impl PersonalGap {
         Self { missing, acknowledged }
     }
 
-    /// Whether the backup has every record whose loss the port has not accepted.
+    /// Returns whether every missing record has been acknowledged as lost.
     pub fn is_complete(self) -> bool {
         self.missing <= self.acknowledged
     }
 }
 
-/// A working copy of the personal data store of a data directory or a backup. It is deleted when this is dropped.
+/// A temporary copy of the personal data store from a data directory or a backup. Deleted on drop.
 #[derive(Debug)]
 pub struct PersonalRecords {
     store: Store,
-    /// Why its records had to be salvaged.
+    /// The corruption that forced a salvage, if any.
     damage: Option<String>,
     _scratch: TempDir,
 }
 
 impl PersonalRecords {
-    /// Copies into `scratch` the store of an unused data directory or a backup directory, or a store that was moved aside.
-    /// None if `from` has no store.
+    /// Copies a store into `scratch` and opens the copy. `from` is a stopped node's data directory, a backup directory,
+    /// or a store that was moved aside. Returns `None` if `from` has no store.
     ///
     /// # Errors
-    /// When it cannot be copied, or is too damaged to yield any record.
+    /// Fails if the store cannot be copied, or is too corrupt to yield any record.
     pub fn open(from: &Path, scratch: &Path) -> anyhow::Result<Option<Self>> {
         let inner = from.join(DIRECTORY);
         let directory = if inner.is_dir() { &inner } else { from };
@@ -96,17 +95,17 @@ impl PersonalRecords {
         })
     }
 
-    /// The code of a record's kind and its bytes, if it is stored and intact.
+    /// Returns a record's kind code and bytes, if it is stored and intact.
     ///
     /// # Errors
-    /// When the store is damaged.
+    /// Fails if the store is corrupt.
     pub fn get(&mut self, id: Digest) -> anyhow::Result<Option<(u8, Vec<u8>)>> {
         let record = self.store.get(id)?.found();
         Ok(record.map(|record| (record.kind().code(), record.bytes().to_vec())))
     }
 }
 
-/// A directory that only its owner can enter.
+/// Creates a temporary directory that only its owner can access.
 pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
     let made = tempfile::Builder::new()
         .prefix("portcullis-work-")
@@ -115,7 +114,8 @@ pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
     make_private(made.path()).map(|()| made)
 }
 
-/// The records that a log refers to, has not erased, and a store lacks. The store's own view of the log does not matter.
+/// Returns the unerased records that the log refers to but `store` lacks, regardless of how far the store has followed
+/// the log.
 fn missing(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<BTreeSet<Digest>> {
     missing_by(reader, |ids| {
         Ok(store.map_or_else(|| Ok(ids.to_vec()), |store| store.lacking(ids))?)
@@ -154,7 +154,7 @@ fn missing_by(
     Ok(&missing - &erased)
 }
 
-/// The store of a data directory that no node is using.
+/// Opens the store in a data directory, which no node may be using.
 fn store_of(data_dir: &Path) -> anyhow::Result<Option<Store>> {
     let directory = data_dir.join(DIRECTORY);
     let store = directory.exists().then(|| Store::open(&directory, rand::random()));
@@ -163,14 +163,15 @@ fn store_of(data_dir: &Path) -> anyhow::Result<Option<Store>> {
         .with_context(|| format!("opening {}", directory.display()))
 }
 
-/// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `take`. Returns what the log
-/// refers to beyond these, and what is damaged. Call it after the log was read: until they are erased, records only arrive.
+/// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `visit`. Returns
+/// the count of missing records and descriptions of any corruption. Call this after reading the log: records are only
+/// added until they are erased, so the store then covers that log.
 pub(super) fn survey(
     data_dir: &Path,
     reader: &HistoryReader,
     mut take: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
 ) -> anyhow::Result<(PersonalGap, Vec<String>)> {
-    // A prefix, because there are tens of millions after some years.
+    // Store only 64-bit ID prefixes, because there are tens of millions of records after a few years.
     let short = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
     let (directory, mut present) = (data_dir.join(DIRECTORY), Vec::new());
     let unreadable = salvage::read(&directory, |id, record| {
@@ -185,14 +186,14 @@ pub(super) fn survey(
     Ok((PersonalGap::new(missing.len() as u64, reader), Vec::from_iter(damage)))
 }
 
-/// The same for a backup directory.
+/// Counts the missing records in a backup directory, and describes any corruption.
 pub(super) fn survey_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<(PersonalGap, Vec<String>)> {
     let records = PersonalRecords::open(backup, &std::env::temp_dir())?;
     let gap = gap_of(records.as_ref().map(|records| &records.store), reader)?;
     Ok((gap, Vec::from_iter(records.and_then(|records| records.damage))))
 }
 
-/// What a data directory lacks that was just restored.
+/// Counts the records missing from a freshly restored data directory.
 pub(super) fn gap_of_restored(data_dir: &Path, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
     gap_of(store_of(data_dir)?.as_ref(), reader)
 }
@@ -201,7 +202,7 @@ fn gap_of(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<Perso
     Ok(PersonalGap::new(missing(store, reader)?.len() as u64, reader))
 }
 
-/// A data directory that was just restored, and the records that it lacks.
+/// The store of a freshly restored data directory, with the IDs of its missing records.
 pub(super) struct Incomplete {
     store: Store,
     pub(super) missing: BTreeSet<Digest>,
@@ -214,7 +215,7 @@ impl Incomplete {
         Ok(Self { store, missing })
     }
 
-    /// Takes the missing records that `source` has.
+    /// Copies the missing records that are available in `source`.
     pub(super) fn fill_from(&mut self, source: &mut PersonalRecords) -> anyhow::Result<()> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         let mut ids = self.missing.clone().into_iter().peekable();
@@ -235,7 +236,7 @@ impl Incomplete {
     }
 }
 
-/// The parts of the store of a running or stopped node, each with its name. A data directory of an older release has none.
+/// Iterates over the named parts of a running or stopped node's store. A data directory from an older release has none.
 pub(super) fn parts(
     data_dir: &Path,
 ) -> anyhow::Result<impl Iterator<Item = anyhow::Result<(String, Vec<u8>)>> + use<>> {
@@ -259,8 +260,8 @@ pub(super) fn back_up(data_dir: &Path, backup: &Path) -> anyhow::Result<()> {
     parts(data_dir)?.try_for_each(|part| part.and_then(|(name, part)| add_part(backup, &name, &part)))
 }
 
-/// Joins the parts of a backup, and returns what had to be salvaged. The store may be ahead of the backed-up log, so the new node
-/// links its records anew.
+/// Reassembles the store from a backup's parts. Returns a warning if records had to be salvaged. The store may be ahead
+/// of the backed-up log, so its log position is reset and the new node relinks the records.
 pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> anyhow::Result<Option<String>> {
     let directory = data_dir.join(DIRECTORY);
     for (path, file) in &manifest.files {

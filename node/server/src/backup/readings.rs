@@ -1,4 +1,4 @@
-//! The raw readings that a backup needs, and those of a backup directory.
+//! Determines which raw readings a backup needs, verifies them, and fetches missing ones.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,7 +11,7 @@ use portcullis_domain::replica_placement::Mention;
 
 use super::{BATCH_BYTES, RunningNodes};
 
-/// The readings that the log names from an entry on, less those that it has deleted since.
+/// Returns the readings that the log refers to from entry `from` onwards, excluding those deleted later.
 pub(super) fn named(reader: &HistoryReader, from: u64) -> anyhow::Result<BTreeSet<(InspectionNo, Digest)>> {
     let (mut named, mut deleted) = (BTreeSet::new(), BTreeSet::new());
     for mention in reader.mentions_in(from..u64::MAX) {
@@ -38,7 +38,8 @@ pub(super) fn verified(backup: &Path, reader: &HistoryReader) -> anyhow::Result<
     Ok(readings)
 }
 
-/// Gets the readings that are named and not in the backup. Returns what is still missing then, and why nobody could be asked.
+/// Fetches the readings missing from the backup from running nodes. Returns the updated counts, and the error that
+/// interrupted fetching, if any.
 pub(super) async fn complete(
     backup: &Path,
     reader: &HistoryReader,

@@ -1,4 +1,4 @@
-//! A new cluster from the data folder of the last node, after the quorum is lost for good.
+//! Recovers from permanent quorum loss by creating a new cluster from the last node's data directory.
 
 pub(super) mod promotion;
 
@@ -12,14 +12,14 @@ use super::{
     Backup, bring_to_the_end, copy, is_free, make_private, names, open, owner, restore, settings, write_manifest,
 };
 
-/// Writes the data folder of the first node of a new cluster from that of a stopped node, which stays as it is. `work`: an empty
-/// folder on the same disk.
+/// Creates the data directory of a new cluster's first node from a stopped node's directory, which is left unchanged.
+/// `work` must be an empty directory on the same disk.
 ///
-/// Every entry of the node's Raft log is applied. It cannot know which of the last ones were committed; the others were never
-/// answered, and an unanswered write may take effect.
+/// Applies the node's whole Raft log, because the node cannot determine which of its last entries were committed. This
+/// is safe: uncommitted entries were never acknowledged, and an unacknowledged write is allowed to take effect.
 ///
 /// # Errors
-/// When the node runs, its folder is damaged, or `to` is not empty.
+/// Fails if the node is running, its data directory is corrupt, or `to` is not empty.
 pub async fn recover(
     data_dir: &Path,
     work: &Path,
@@ -28,7 +28,8 @@ pub async fn recover(
     address: &str,
 ) -> anyhow::Result<(NodeId, Backup)> {
     let (former, node) = owner(data_dir)?;
-    // Gateways would leave the promoted cluster for this later one.
+    // Do not recover if a standby was already promoted: gateways would switch from the promoted cluster to this newer
+    // one.
     crate::succession::check_not_superseded(data_dir)?;
     ensure!(is_free(to)?, "{} is not empty; move it away", to.display());
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
@@ -62,7 +63,7 @@ async fn replay(data_dir: &Path, replayed: &Path) -> anyhow::Result<()> {
     bring_to_the_end(whole).await
 }
 
-/// Shares the files of a folder, which are never changed, or copies them where the disk cannot.
+/// Hard-links the immutable files of a subdirectory, or copies them if linking fails.
 fn link_all(from: &Path, to: &Path, folder: &str) -> anyhow::Result<()> {
     make_private(&to.join(folder))?;
     for name in names(&from.join(folder))? {

@@ -1,4 +1,4 @@
-//! Builds a personal data store from single records: those of a backup, or those that a damaged store still yields.
+//! Builds a personal data store from individual records, taken from a backup or salvaged from a corrupt store.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use portcullis_personal::{Change, Cursor, Error, Lookup, Record, Store};
 
 use super::BATCH_BYTES;
 
-/// Writes a new store, which has not followed any log yet.
+/// Builds a new store that has no log position yet.
 pub(super) struct Builder {
     store: Store,
     records: Vec<Record>,
@@ -35,7 +35,7 @@ impl Builder {
         Ok(self)
     }
 
-    /// Adds a record, or else a tombstone.
+    /// Adds a record, or a tombstone if `record` is `None`.
     pub(super) fn add(&mut self, id: Digest, record: Option<Record>) -> anyhow::Result<()> {
         self.bytes += size_of::<Record>() + record.as_ref().map_or(0, |record| record.bytes().len());
         match record {
@@ -63,7 +63,7 @@ impl Builder {
     }
 }
 
-/// The cause alone: the error's own advice is about a node.
+/// Extracts an error's cause and omits its advice, which applies only to a node.
 fn cause(error: Error) -> String {
     match error {
         Error::Damaged(why) | Error::Storage(why) => why,
@@ -71,7 +71,8 @@ fn cause(error: Error) -> String {
     }
 }
 
-/// Checks the pages, the key and the records of the store in `directory`, which a node may be using, and says what is wrong.
+/// Verifies the pages, key and records of the store in `directory`, and describes any corruption. The store may be in
+/// use.
 pub(super) fn damage_of(directory: &Path) -> Option<String> {
     match Store::read_only(directory).and_then(|store| store.map_or(Ok(Vec::new()), |store| store.check())) {
         Ok(records) if records.is_empty() => None,
@@ -80,7 +81,8 @@ pub(super) fn damage_of(directory: &Path) -> Option<String> {
     }
 }
 
-/// Passes every readable record and tombstone to `take`. Returns why it could not read on, if so; only `take` causes an error.
+/// Passes every readable record and tombstone to `visit`. Returns `Ok(Some(cause))` if reading stopped early, and fails
+/// only if `visit` fails.
 pub(super) fn read(
     directory: &Path,
     mut take: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
@@ -96,7 +98,8 @@ pub(super) fn read(
     taken.map(|()| read.err().map(cause))
 }
 
-/// Replaces a copy of a store, if it is damaged, by one with its readable records. Returns what was wrong.
+/// Rebuilds a corrupt copy of a store from its readable records. Returns a description of the corruption, or `None` if
+/// the copy was intact.
 pub(super) fn repair(directory: &Path) -> anyhow::Result<Option<String>> {
     let Some(why) = damage_of(directory) else {
         return Ok(None);

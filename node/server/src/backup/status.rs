@@ -11,16 +11,17 @@ use portcullis_consensus::{Disk, StdDisk};
 const MADE: &str = "meta/backup";
 const OFF_SITE: &str = "meta/backup-off-site";
 const TEST_PASSED: &str = "meta/restore-test";
-/// 1 if the latest test restore failed.
+/// Contains 1 if the latest test restore failed.
 const TEST_FAILED: &str = "meta/restore-test-failed";
-/// Why the latest backup failed; absent if it did not. `portcullis-backup-failed.service` writes it too.
+/// Contains the cause if the latest backup failed, and is otherwise absent. `portcullis-backup-failed.service` also
+/// writes this file.
 pub(super) const FAILURE: &str = "meta/backup-failure";
-/// Why the store of the latest backup may keep erased data; absent if it does not.
+/// Contains the cause if the latest backup's store may retain erased data, and is otherwise absent.
 pub(super) const ERASURE_BLOCKED: &str = "meta/backup-erasure-blocked";
 
 fn write(path: &Path, value: impl std::fmt::Display) -> anyhow::Result<()> {
     let written = StdDisk.publish(path, format!("{value}\n").as_bytes());
-    // The node has to read it also if root made the backup.
+    // The node must be able to read the file even if root ran the backup.
     let written = written.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(0o644)));
     written.with_context(|| format!("writing {}", path.display()))
 }
@@ -32,7 +33,7 @@ fn read(disk: &dyn Disk, path: &Path) -> Option<u64> {
 /// Records a successful backup.
 ///
 /// # Errors
-/// When the data directory cannot be written.
+/// Fails if the data directory cannot be written.
 pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(MADE), at_ms)
 }
@@ -40,7 +41,7 @@ pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
 /// Records that a successful backup went to another site.
 ///
 /// # Errors
-/// When the data directory cannot be written.
+/// Fails if the data directory cannot be written.
 pub fn note_off_site(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(OFF_SITE), at_ms)
 }
@@ -55,18 +56,20 @@ fn write_or_remove(path: &Path, text: Option<&str>) -> anyhow::Result<()> {
     }
 }
 
-/// Records why a backup failed, or that it did not. The node raises or clears its alarm.
+/// Records why a backup failed, or clears the record if `cause` is `None`. The node raises or clears its alarm
+/// accordingly.
 ///
 /// # Errors
-/// When the data directory cannot be written.
+/// Fails if the data directory cannot be written.
 pub fn note_failure(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
     write_or_remove(&data_dir.join(FAILURE), cause)
 }
 
-/// Records why a store may keep erased data, or that it does not. The node raises or clears its alarm.
+/// Records why a store may retain erased data, or clears the record if `cause` is `None`. The node raises or clears its
+/// alarm accordingly.
 ///
 /// # Errors
-/// When the data directory cannot be written.
+/// Fails if the data directory cannot be written.
 pub fn note_erasure_blocked(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
     write_or_remove(&data_dir.join(ERASURE_BLOCKED), cause)
 }
@@ -74,7 +77,7 @@ pub fn note_erasure_blocked(data_dir: &Path, cause: Option<&str>) -> anyhow::Res
 /// Records the result of a test restore.
 ///
 /// # Errors
-/// When the data directory cannot be written.
+/// Fails if the data directory cannot be written.
 pub fn note_restore_test(data_dir: &Path, at_ms: u64, passed: bool) -> anyhow::Result<()> {
     if passed {
         write(&data_dir.join(TEST_PASSED), at_ms)?;

@@ -5,7 +5,7 @@
 //! | `backups/ID.json` | the record of one backup. Written last |
 //! | `state/NODE/DIGEST` | parts of the deltas that make up snapshots; in format 1, `state/ID` is a whole snapshot |
 //! | `tlog/NUMBER.bundle` | the decision log, the same for all backups and nodes |
-//! | `readings/INSPECTION/DIGEST` | raw readings, until the port's rules have deleted them in every backup that is kept |
+//! | `readings/INSPECTION/DIGEST` | raw readings, until every retained backup's log records their deletion |
 //! | `personal/NODE/DIGEST` | segments of personal records; in format 1, parts of the store's files |
 //! | `looks/NODE/DAY/MEMBER-NUMBER-LENGTH-DIGEST` | pieces of each member's access log |
 //!
@@ -44,13 +44,12 @@ use super::CACHE;
 use crate::archive::transfer::{self, is_cold, timed};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// Objects that move at the same time.
 const AT_ONCE: usize = 8;
 
 /// The backups in a store.
 #[derive(Debug, Default)]
 pub struct Catalog {
-    /// The last is the most complete one of the cluster that was backed up last.
+    /// The readable backups. The last element is the most complete backup of the most recently backed-up cluster.
     pub backups: Vec<Stored>,
     /// The keys of the records that cannot be read.
     pub damaged: Vec<String>,
@@ -73,22 +72,22 @@ impl Catalog {
     }
 }
 
-/// What backups have found out about a store's protection against deletion.
+/// A store's deletion protection, as detected during backups.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Protection {
-    /// It keeps deleted objects as noncurrent versions.
+    /// Whether the store retains deleted objects as noncurrent versions.
     pub versioned: bool,
     /// The error of the first delete that failed.
     pub delete_error: Option<String>,
-    /// Objects that were due for pruning remain.
+    /// Whether objects that were due for pruning remain.
     unpruned: bool,
-    /// The cluster has erased personal data or deleted readings.
+    /// Whether the cluster has erased personal data or deleted readings.
     has_erasures: bool,
 }
 
 impl Protection {
-    /// Whether the store may keep erased data after the last backup with it was due for pruning.
+    /// Returns whether the store may retain erased data after the last backup that contains it has expired.
     pub fn blocks_erasure(&self) -> bool {
         self.has_erasures && (self.versioned || self.unpruned)
     }
@@ -106,7 +105,7 @@ impl Store {
     /// Opens `file:///`, `s3://`, `az://` or `gs://`. Credentials and `AWS_ENDPOINT_URL` come from the environment.
     ///
     /// # Errors
-    /// What is wrong with the address or the environment.
+    /// Fails if the URL or the environment's settings are invalid.
     pub fn open(url: &str) -> anyhow::Result<Self> {
         let section = ArchiveSection {
             url: url.to_owned(),
@@ -122,12 +121,12 @@ impl Store {
         })
     }
 
-    /// Whether it is an object store on another machine.
+    /// Returns whether this is an object store on another machine.
     pub fn is_remote(&self) -> bool {
         self.remote
     }
 
-    /// What [`make`](Self::make) has found out so far.
+    /// Returns the deletion protection that [`make`](Self::make) has detected so far.
     pub fn protection(&self) -> Protection {
         self.protection_mut().clone()
     }
@@ -145,13 +144,13 @@ impl Store {
         url::Url::parse(&self.url).is_ok_and(|url| url.scheme() == "file")
     }
 
-    /// Where a node keeps what it knows of this store.
+    /// Returns the node's cache directory for this store.
     fn cache(&self, data_dir: &Path) -> PathBuf {
         let name = Digest::of(self.url.trim_end_matches('/').as_bytes()).to_string();
         data_dir.join(CACHE).join(&name[..16])
     }
 
-    /// Returns the object's ETag.
+    /// Uploads an object and returns its ETag.
     async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<Option<String>> {
         let path = Key::from(key);
         let put = retried(|| transfer::upload(&*self.objects, &path, content.clone())).await;
@@ -168,7 +167,7 @@ impl Store {
         let Some(put) = put.with_context(|| format!("writing {key} to {}", self.url))? else {
             return Ok(None);
         };
-        // Google returns a generation for every object, also without versioning.
+        // Google returns a generation for every object, even without versioning.
         let has_version = put.version.is_some_and(|version| version != "null");
         self.protection_mut().versioned |= has_version && !self.url.starts_with("gs:");
         Ok(put.e_tag)
@@ -190,7 +189,8 @@ impl Store {
         }
     }
 
-    /// Like [`get`](Self::get), but an object in an archive tier is empty, so that it counts as damaged.
+    /// Like [`get`](Self::get), but returns empty content for an object in an archive tier, so that callers treat it as
+    /// damaged.
     async fn get_online(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
         match self.get(key).await {
             Err(error) if error.downcast_ref::<object_store::Error>().is_some_and(is_cold) => Ok(Some(Bytes::new())),
@@ -198,14 +198,14 @@ impl Store {
         }
     }
 
-    /// Whether an object is in an archive tier. Listings do not say, so this reads one byte.
+    /// Returns whether an object is in an archive tier. Listings omit the tier, so this tries to read one byte.
     async fn is_cold(&self, key: &str) -> bool {
         let path = Key::from(key);
         let read = timed(self.objects.get_range(&path, 0..1)).await;
         read.is_err_and(|error| is_cold(&error))
     }
 
-    /// An object without which a backup cannot be restored.
+    /// Downloads an object that a restore requires, and fails if it is missing.
     async fn require(&self, key: &str) -> anyhow::Result<Bytes> {
         self.get(key).await?.with_context(|| {
             format!(
@@ -215,7 +215,8 @@ impl Store {
         })
     }
 
-    /// Returns whether the object is gone. A failure is only noted: stores refuse deletes by design, each with an error of its own.
+    /// Deletes an object and returns whether it is gone. A failure is only recorded, because protected stores reject
+    /// deletes by design, with vendor-specific errors.
     async fn delete(&self, key: &str) -> bool {
         match timed(self.objects.delete(&Key::from(key))).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => true,
@@ -237,7 +238,7 @@ impl Store {
         Ok(objects)
     }
 
-    /// The backups of one cluster.
+    /// Lists the backups of one cluster.
     async fn catalog(&self, cluster: &str) -> anyhow::Result<Catalog> {
         let mut records = self.objects_under(&format!("{cluster}/backups")).await?;
         records.retain(|key, _| key.ends_with(".json"));
@@ -256,10 +257,10 @@ impl Store {
         Ok(catalog)
     }
 
-    /// The backups of all clusters.
+    /// Lists the backups of all clusters.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub async fn full_catalog(&self) -> anyhow::Result<Catalog> {
         let top = timed(self.objects.list_with_delimiter(None)).await;
         let top = top.with_context(|| format!("listing {}", self.url))?;
@@ -281,18 +282,20 @@ impl Store {
         })
     }
 
-    /// All backups with a readable record. The last is the most complete one of the cluster that was backed up last.
+    /// Lists all backups with a readable record. The last element is the most complete backup of the most recently
+    /// backed-up cluster.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub async fn list(&self) -> anyhow::Result<Vec<Stored>> {
         Ok(self.full_catalog().await?.backups)
     }
 
-    /// The backup with this id, or else the last of [`list`](Self::list). Among several with its log, a complete one is preferred.
+    /// Returns the backup with this ID, or by default the last one in [`list`](Self::list). If several backups have
+    /// that same log, prefers a complete one.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if the store cannot be read or has no such backup.
     pub async fn find(&self, id: Option<&str>) -> anyhow::Result<Stored> {
         let catalog = self.full_catalog().await?;
         if id.is_none() {

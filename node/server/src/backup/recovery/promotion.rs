@@ -18,7 +18,7 @@ use crate::succession;
 
 /// How long a running standby may take to close its data directory.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Within the data directory, which may be a mount point.
+/// The work directory. It is inside the data directory, which may be a mount point that renames cannot cross.
 const WORK: &str = "promoting";
 const STAGED: &str = "new";
 
@@ -27,22 +27,23 @@ const STAGED: &str = "new";
 pub struct Promotion {
     /// The standby.
     pub node: NodeId,
-    /// The cluster that it belongs to.
+    /// The cluster that the standby belongs to before the promotion.
     pub former: ClusterId,
-    /// The last state of that cluster that it has received.
+    /// The latest state that the standby received from that cluster.
     pub ledger: Ledger,
     data_dir: PathBuf,
-    // Dropped in this order: the node reopens its data directory when the last is released.
+    // Drop order matters: the node reopens its data directory once `_pause` is released.
     work: TempDir,
     _lock: Lock,
     _pause: File,
 }
 
 impl Promotion {
-    /// Pauses the standby if it runs, and stages the state of the new `cluster`, whose only voter it is at `address`.
+    /// Pauses the standby if it is running, and stages the state of a new `cluster` in which the standby is the only
+    /// voter, at `address`.
     ///
     /// # Errors
-    /// When the node is not a standby, does not pause, or lacks part of the decision log.
+    /// Fails if the node is not a standby, does not pause, or lacks part of the decision log.
     pub async fn prepare(data_dir: &Path, cluster: ClusterId, address: &str) -> anyhow::Result<Self> {
         let (former, node) = owner(data_dir)?;
         let pause = succession::pause(data_dir).with_context(|| format!("locking {}", data_dir.display()))?;
@@ -52,7 +53,7 @@ impl Promotion {
             "{node} is already promoted; start it"
         );
         succession::check_not_superseded(data_dir)?;
-        // Left by an attempt that was killed.
+        // Remove leftovers from an interrupted attempt.
         let _ = fs::remove_dir_all(data_dir.join(WORK));
         let work = tempfile::Builder::new().prefix(WORK).rand_bytes(0).tempdir_in(data_dir);
         let work = work.with_context(|| format!("creating a directory in {}", data_dir.display()))?;
@@ -74,7 +75,7 @@ impl Promotion {
                 copy(&replayed.join(&path), &staged, &path)?;
             }
         }
-        // Its backups mirror the access logs of the lost nodes.
+        // Preserve the lost nodes' access logs, which the standby's backups have mirrored.
         if access_log::files(data_dir, node)?.iter().any(|file| file.node != node) {
             access_log::copy(data_dir, node, &staged)?;
         }
@@ -90,7 +91,7 @@ impl Promotion {
         })
     }
 
-    /// The directory of the new files, which the node's user has to own.
+    /// Returns the staging directory. Its files must be owned by the user that runs the node.
     pub fn staged(&self) -> PathBuf {
         self.work.path().join(STAGED)
     }
@@ -98,7 +99,7 @@ impl Promotion {
     /// Commits the promotion with one rename. A paused node then starts the new cluster.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on an I/O error.
     pub fn commit(self) -> anyhow::Result<()> {
         succession::commit(&self.data_dir, &self.staged())
             .with_context(|| format!("writing to {}", self.data_dir.display()))

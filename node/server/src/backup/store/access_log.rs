@@ -1,5 +1,5 @@
-//! The access log in a store. It belongs to no single backup: restoring an older one must not hide who read what since, and pruning
-//! must not delete entries that the nodes have lost.
+//! Uploads and downloads the access log. The log is shared by all backups in a store: restoring an older backup must
+//! not hide later accesses, and pruning must not delete entries that the nodes have lost.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,14 +13,14 @@ use super::{Store, Stored};
 use crate::backup::access_log::{DIRECTORY, files, incomplete, is_day, merge};
 use crate::backup::read_or_empty;
 
-/// A piece ends with the line that reaches this size.
+/// Target size of an uploaded piece. Each piece extends to the end of its last line.
 const PIECE_BYTES: usize = 64 << 10;
 
 fn prefix(stored: &Stored) -> String {
     format!("{}/{DIRECTORY}/{}/", stored.cluster, stored.node)
 }
 
-/// Leaves out an unfinished last line.
+/// Splits a file into pieces of whole lines, omitting an unterminated last line.
 fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = &file[..file.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1)];
     std::iter::from_fn(move || {
@@ -30,7 +30,8 @@ fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Uploads the pieces that the store lacks, and returns the size of all. Adds unreadable files to `damage`.
+/// Uploads the pieces that the store lacks, and returns the total size of all pieces in bytes. Adds unreadable files to
+/// `damage`.
 pub(super) async fn upload(
     inventory: &Inventory<'_>,
     stored: &Stored,
@@ -50,7 +51,7 @@ pub(super) async fn upload(
             inventory.ensure(&key, content.slice_ref(piece)).await?;
             bytes += piece.len() as u64;
             for (other, _) in Vec::from_iter(inventory.under(place)) {
-                // An earlier version is deleted only if this one starts with it.
+                // Delete an earlier version of the piece only if it is a prefix of this version.
                 let start = other
                     .rsplit('-')
                     .nth(1)
@@ -67,7 +68,8 @@ pub(super) async fn upload(
     Ok(bytes)
 }
 
-/// Moves aside the damaged pieces that this node could not replace. Their node may be gone, and every test restore would fail.
+/// Quarantines corrupt pieces that this node could not replace. Otherwise, if their source node is gone, every test
+/// restore would fail.
 async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
     for (key, _) in Vec::from_iter(inventory.under(format!("{cluster}/{DIRECTORY}/"))) {
         if let Some(piece) = inventory
@@ -76,7 +78,7 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
             .await?
             .filter(|piece| !matches_key(key, piece))
         {
-            // It may be the only copy, and cannot be moved.
+            // A piece in cold storage cannot be moved and may be the only copy, so leave it.
             if inventory.store.is_cold(key).await {
                 continue;
             }
@@ -89,7 +91,8 @@ async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<
 }
 
 impl Store {
-    /// Merges all that the cluster's nodes have uploaded into a backup directory. Returns what is damaged or missing.
+    /// Merges the access logs uploaded by all nodes into a backup directory. Returns descriptions of corrupt or missing
+    /// data.
     pub(super) async fn download_access_log(&self, stored: &Stored, to: &Path) -> anyhow::Result<Vec<String>> {
         // For each piece that was read, its size and whether it is intact.
         let mut read = BTreeMap::new();
@@ -111,7 +114,7 @@ impl Store {
                         doubtful.push((key.clone(), day.to_owned(), piece.clone()))
                     }
                     Some(piece) => merge(&to.join(DIRECTORY), day, piece)?,
-                    // By a running backup, with a longer version.
+                    // A concurrent backup replaced the piece with a longer version, so list again.
                     None => replaced = true,
                 }
                 let found = piece.map_or((0, true), |piece| (piece.len() as u64, matches_key(&key, &piece)));
@@ -119,7 +122,7 @@ impl Store {
             }
         }
         for (key, day, piece) in doubtful {
-            // Another node may have uploaded the same piece.
+            // Use a corrupt piece only if no other node uploaded an intact copy.
             let is_same = |other: &str| other.rsplit('/').next() == key.rsplit('/').next();
             if !read
                 .iter()

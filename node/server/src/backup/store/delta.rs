@@ -9,7 +9,7 @@ use bytes::{Buf as _, BufMut as _};
 
 /// The old version is indexed in blocks of this size.
 const BLOCK: usize = 128;
-/// Of the polynomial rolling hash.
+/// The base of the polynomial rolling hash.
 const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
 /// The weight of the byte that has just left the window.
 const LEAVING: u64 = FACTOR.wrapping_pow(BLOCK as u32);
@@ -18,7 +18,7 @@ fn roll(hash: u64, byte: &u8) -> u64 {
     hash.wrapping_mul(FACTOR).wrapping_add(u64::from(*byte))
 }
 
-/// The first window of `new` that is a block of `old`, as its offsets in `old` and `new`.
+/// Finds the first window of `new` that equals a block of `old`, and returns its offsets in `old` and `new`.
 fn next_match(blocks: &HashMap<u64, usize>, old: &[u8], new: &[u8]) -> Option<(usize, usize)> {
     let (mut hash, mut at) = (new.get(..BLOCK)?.iter().fold(0, roll), 0);
     while !blocks.is_empty() {
@@ -43,7 +43,7 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
         .0
         .iter()
         .map(|block| block.iter().fold(0, roll));
-    // Of equal blocks the first wins, so that a run of them is copied in one step.
+    // Map duplicate blocks to their first occurrence, so that a run of them is copied in one step.
     let blocks = hashes
         .enumerate()
         .rev()
@@ -63,7 +63,7 @@ pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
     delta
 }
 
-/// None if the delta is malformed, or does not fit `old` or the memory.
+/// Applies a delta to `old`. Returns `None` if the delta is malformed, refers beyond `old`, or allocation fails.
 pub(super) fn apply(old: &[u8], mut delta: &[u8]) -> Option<Vec<u8>> {
     let mut new = Vec::with_capacity(old.len() + delta.len());
     while !delta.is_empty() {

@@ -14,10 +14,10 @@ use crate::backup::readings::named;
 use crate::backup::{BATCH_BYTES, make_private, open, personal, write_manifest};
 
 impl Store {
-    /// Readings of a backup's cluster, if the store has them whole.
+    /// Downloads a reading of the backup's cluster. Returns `None` if it is missing or corrupt.
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub async fn reading(
         &self,
         stored: &Stored,
@@ -31,21 +31,22 @@ impl Store {
     /// Like [`download`](Self::download), but tolerates no damage.
     ///
     /// # Errors
-    /// When anything but a reading is missing or damaged.
+    /// Fails if anything other than a reading is missing or corrupt.
     pub async fn fetch(&self, stored: &Stored, to: &Path) -> anyhow::Result<()> {
         let damage = self.download(stored, to, true).await?;
         ensure!(damage.is_empty(), "{}; use another backup", damage.join("; "));
         Ok(())
     }
 
-    /// Downloads a backup into a new directory, in the form that [`make`](crate::backup::make) writes. Returns what is damaged or
-    /// missing of the personal data and the access log.
+    /// Downloads a backup into a new directory, in the format that [`make`](crate::backup::make) writes. Returns
+    /// descriptions of corrupt or missing personal data and access log pieces.
     ///
     /// # Errors
-    /// When a part of the log or the state is missing or damaged. Readings that are missing are counted later.
+    /// Fails if part of the log or the snapshot is missing or corrupt. Missing readings are only counted, by a later
+    /// step.
     pub async fn download(&self, stored: &Stored, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
         make_private(to)?;
-        // First, because pruning removes these objects soonest.
+        // Download these objects first, because pruning removes them soonest.
         let snapshot = self.snapshot(stored).await?;
         let (copy, mut damage) = self.download_personal(stored, to).await?;
         ensure!(
@@ -65,7 +66,7 @@ impl Store {
         Ok(damage)
     }
 
-    /// Writes the state, and downloads the log from a bundle on.
+    /// Writes the snapshot, and downloads the log from `first_bundle` onwards.
     async fn download_log(
         &self,
         stored: &Stored,
@@ -101,7 +102,7 @@ impl Store {
         Ok(reader)
     }
 
-    /// Downloads and verifies the readings that a log names, and passes them on in batches.
+    /// Downloads and verifies the readings that the log refers to, and passes them to `on_batch`.
     pub(super) async fn each_reading(
         &self,
         stored: &Stored,
@@ -130,11 +131,12 @@ impl Store {
         Ok(readings)
     }
 
-    /// Downloads the state of the cluster's longest backup into `work`, with the bundles that `restored` lacks. Returns its id and
-    /// a reader of the entries after `restored`; none if no backup is longer.
+    /// Finds the cluster's backup with the longest log, and downloads its snapshot and the bundles that `restored`
+    /// lacks into `work`. Returns the backup's ID and a reader for the entries after `restored`, or `None` if no backup
+    /// has a longer log.
     ///
     /// # Errors
-    /// When the store cannot be read, or that backup is damaged.
+    /// Fails if the store cannot be read or that backup is corrupt.
     pub async fn log_after(
         &self,
         cluster: ClusterId,

@@ -1,8 +1,8 @@
-//! The objects of a store during one backup: which are intact, and uploads of the others.
+//! Tracks which objects in a store are intact during one backup, and uploads the rest.
 //!
-//! Downloading everything for every backup would defeat a slow link. So the cache remembers the size and ETag with which each object
-//! was verified, and an object that is still listed with these is read only as part of a random sample. A directory has no
-//! checksums of its own, so there this applies to readings alone.
+//! Downloading everything for every backup would overwhelm a slow link. The cache therefore records the size and ETag
+//! of each verified object, and an unchanged object is re-read only as part of a random sample. A directory store has
+//! no checksums of its own, so its objects are always re-read, except for readings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -17,17 +17,18 @@ use portcullis_domain::id::Digest;
 
 use super::Store;
 
-/// In the cache: the fingerprints of the verified objects.
+/// Cache file with the fingerprints of verified objects.
 const VERIFIED: &str = "verified";
-/// In the cache: a test restore has found damage, so the next backup reads the readings whose digests this file has, and all other
-/// kinds of objects.
+/// Cache file written when a test restore finds damage. The next backup then re-reads the readings whose digests it
+/// lists, and all objects that are not readings.
 pub(super) const SUSPECT: &str = "suspect";
-/// The mean size of the sample, bytes.
+/// Mean size of the random sample that each backup re-verifies.
 const SAMPLE_OF_DIRECTORY: f64 = 256e6;
 const SAMPLE_OF_BUCKET: f64 = 2e6;
-/// The time for verifying stored readings. With an empty cache that could take days, and the log would have no backup meanwhile.
+/// Time limit for verifying stored readings. With an empty cache, verification could otherwise delay the log's backup
+/// by days.
 const READINGS_BUDGET: Duration = Duration::from_secs(600);
-/// By default, S3 moves no smaller object to another tier.
+/// The minimum size of objects that S3 moves to another storage tier by default.
 const TRANSITION_BYTES: u64 = 128 << 10;
 
 pub(super) struct Inventory<'a> {
@@ -46,15 +47,15 @@ pub(super) struct Inventory<'a> {
 #[derive(Default)]
 pub(super) struct Progress {
     verified: BTreeSet<Digest>,
-    /// Bytes.
     pub(super) uploaded: u64,
-    /// The objects that the store had lost or damaged.
+    /// Keys of the objects found to be missing or corrupt.
     pub(super) lost: BTreeSet<String>,
-    /// The readings that are listed, and that there was no time to verify.
+    /// Number of stored readings left unverified because time ran out.
     pub(super) unverified: u64,
     /// The objects to delete once the backup is committed, oldest first.
     pub(super) superseded: Vec<String>,
-    /// Some objects are in an archive tier, which leaves their ETag unchanged. So each one has to be probed.
+    /// Whether any object was found in an archive tier. Archiving leaves the ETag unchanged, so every object must then
+    /// be probed.
     has_cold: bool,
 }
 
@@ -85,7 +86,8 @@ fn digests_in(file: &Path) -> Option<BTreeSet<Digest>> {
     )
 }
 
-/// The objects that a lifecycle rule would move first: of each kind, the oldest small one and the oldest large one.
+/// Returns the objects that a lifecycle rule would archive first: the oldest small and the oldest large object of each
+/// kind.
 fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
     let mut oldest = BTreeMap::new();
     for (key, object) in listed {
@@ -136,21 +138,21 @@ impl<'a> Inventory<'a> {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The objects that had this prefix before the backup.
+    /// Iterates over the objects with this key prefix, as listed before the backup.
     pub(super) fn under(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
         self.listed
             .range(prefix.clone()..)
             .take_while(move |(key, _)| key.starts_with(&prefix))
     }
 
-    /// Notes that an earlier backup has uploaded an object, so that its absence is reported.
+    /// Records an object that an earlier backup uploaded as lost if it is no longer listed.
     pub(super) fn expect(&self, key: &str) {
         if !self.listed.contains_key(key) {
             self.progress().lost.insert(key.to_owned());
         }
     }
 
-    /// Whether the store has an object with this SHA-256.
+    /// Returns whether the store has this object with this SHA-256. Downloads it only if verification is due.
     pub(super) async fn has(&self, key: &str, sha256: Digest) -> anyhow::Result<bool> {
         let Some(object) = self.listed.get(key) else {
             return Ok(false);
@@ -192,7 +194,7 @@ impl<'a> Inventory<'a> {
         Ok(intact)
     }
 
-    /// The same for an object of an earlier backup whose key ends with its SHA-256.
+    /// Like `has`, for an object from an earlier backup whose key ends with its SHA-256.
     pub(super) async fn still_has(&self, key: &str) -> anyhow::Result<bool> {
         self.expect(key);
         match key.rsplit('/').next().and_then(|digest| digest.parse().ok()) {
@@ -227,7 +229,7 @@ impl<'a> Inventory<'a> {
     }
 }
 
-/// Also after a failure, so that the next backup resumes.
+/// Saves the verified fingerprints even after a failure, so that the next backup can resume.
 impl Drop for Inventory<'_> {
     fn drop(&mut self) {
         let verified: Vec<u8> = self.progress().verified.iter().flat_map(|one| one.0).collect();
@@ -258,7 +260,7 @@ mod tests {
             inventory.sample = 0.0;
             inventory
         };
-        // Asking for another digest shows whether the object is read.
+        // A check against the wrong digest fails only if the object is actually downloaded.
         let (good, other) = (Digest::of(b"good"), Digest::of(b"other"));
         for key in ["c/tlog/0", "c/readings/1/0"] {
             take().await.put(key, "good".into()).await.unwrap();

@@ -16,7 +16,7 @@ use portcullis_domain::id::Digest;
 use super::inventory::Inventory;
 use super::{Store, Stored, access_log, prune};
 
-/// Refuses every delete. It refuses overwrites too, unless it is versioned.
+/// A mock bucket that rejects all deletes and, unless it is versioned, overwrites.
 #[derive(Debug, Default)]
 struct Bucket {
     objects: InMemory,

@@ -8,12 +8,12 @@ use portcullis_domain::replica_placement::Mention;
 use super::inventory::Inventory;
 use super::{Catalog, DAY_MS, Store, Stored};
 
-/// The newest backups that are kept, whatever their day.
+/// Number of most recent backups that are always retained, regardless of age.
 const NEWEST_KEPT: usize = 12;
-/// For this long, another node may be using its last backup, or objects that no record names yet.
+/// Protects another node's latest backup and its not yet referenced objects, which that node may still be using.
 const IN_USE_MS: u64 = 2 * DAY_MS;
 
-/// Prunes after the verified backup `made`. Returns the number of deleted backups.
+/// Prunes the store after `new_backup` has been verified. Returns the number of deleted backups.
 pub(super) async fn after(
     made: &Stored,
     inventory: &Inventory<'_>,
@@ -34,14 +34,15 @@ pub(super) async fn after(
         return Ok(0);
     };
     let (mut garbage, mut pruned, mut refused) = (BTreeSet::new(), 0, false);
-    // A record goes before its state and personal data, so that a backup which the store protects stays whole.
+    // Delete a backup's record before its snapshot and personal data, so that a deletion-protected backup stays
+    // restorable.
     for (at, stored) in backups.iter().enumerate() {
         if refused || kept.contains(&at) {
             kept.insert(at);
             continue;
         }
         let mut keys = Vec::new();
-        // Readings go first: without the record, no later run would look for them.
+        // Delete expired readings before the record, because later runs could not find them without it.
         if at < first_kept {
             for mention in reader.mentions_in(stored.log_size..backups[at + 1].log_size) {
                 if let Mention::Deleted { inspections, .. } = mention? {
@@ -61,7 +62,7 @@ pub(super) async fn after(
             refused = true;
         }
     }
-    // Interrupted backups leave objects that no record names.
+    // Interrupted backups leave unreferenced objects.
     for kind in ["personal", "state"] {
         let own = format!("{cluster}/{kind}/{}/", made.node);
         for (key, object) in inventory.under(format!("{cluster}/{kind}/")) {
@@ -84,7 +85,7 @@ pub(super) async fn after(
     Ok(pruned)
 }
 
-/// Stops at the first object that cannot be deleted. Returns whether all are gone.
+/// Deletes objects in order, stopping at the first failure. Returns whether all were deleted.
 pub(super) async fn delete_in_order(store: &Store, keys: Vec<String>) -> bool {
     for key in keys {
         if !store.delete(&key).await {
@@ -94,7 +95,7 @@ pub(super) async fn delete_in_order(store: &Store, keys: Vec<String>) -> bool {
     true
 }
 
-/// Which of the backups that were made at these times are kept, by position.
+/// Returns the indexes of the backups to retain, given their creation times.
 fn kept(made_ms: &[u64], keep_days: u32, now_ms: u64) -> BTreeSet<usize> {
     let mut kept: BTreeSet<usize> = (made_ms.len().saturating_sub(NEWEST_KEPT)..made_ms.len()).collect();
     let mut days = BTreeSet::new();
@@ -119,7 +120,7 @@ mod tests {
         assert_eq!(
             kept(&hourly, 3, 1_000 * DAY_MS).len(),
             NEWEST_KEPT,
-            "a wrong clock leaves the newest"
+            "the newest backups survive a wrong clock"
         );
         assert!(kept(&[], 3, 0).is_empty());
     }

@@ -1,4 +1,4 @@
-//! The personal records in a store's backups, as a source for those that a restore or a cluster lacks.
+//! Downloads personal records from a store's backups, including to fill gaps in a restored directory or a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::backup::personal::{Incomplete, PART_BYTES, scratch_in};
 use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
 
-/// The last segments change with every backup, and so are pruned soonest. This much of them is downloaded first.
+/// Amount of trailing segments to download first. They change with every backup, so they are pruned soonest.
 const TAIL_BYTES: usize = 4 << 20;
 
 impl Store {
@@ -68,16 +68,16 @@ impl Store {
     /// Downloads the readable personal records of a backup into `scratch`.
     ///
     /// # Errors
-    /// When they cannot be downloaded.
+    /// Fails if the records cannot be downloaded.
     pub async fn personal_records(&self, stored: &Stored, scratch: &Path) -> anyhow::Result<PersonalRecords> {
         PersonalRecords::of_copy(self.download_personal(stored, scratch).await?.0)
     }
 
-    /// The backups in which to look for personal records, newest first. Each is reduced to what the newer ones lack, and is only
-    /// for [`personal_records`](Self::personal_records).
+    /// Returns the backups to search for personal records, newest first. Each omits the segments that a newer backup
+    /// already has, so it is valid only as input to [`personal_records`](Self::personal_records).
     ///
     /// # Errors
-    /// When the store cannot be read.
+    /// Fails if the store cannot be read.
     pub async fn personal_sources(&self) -> anyhow::Result<Vec<Stored>> {
         let mut backups = self.list().await?;
         backups.reverse();
@@ -93,11 +93,11 @@ impl Store {
         Ok(backups)
     }
 
-    /// Adds to a restored data directory the personal records that its backup lacked and others of the store have. Returns a
-    /// sentence about each backup that supplied some or could not be read.
+    /// Fills a restored data directory's missing personal records from the store's other backups. Returns a message for
+    /// each backup that supplied records or could not be read.
     ///
     /// # Errors
-    /// When the store cannot be listed, or the data directory cannot be read.
+    /// Fails if the store cannot be listed or the data directory cannot be read.
     pub async fn complete(
         &self,
         restored: &mut Backup,

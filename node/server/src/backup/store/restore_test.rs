@@ -1,4 +1,4 @@
-//! A test restore: the proof that a backup in a store yields a data directory that opens.
+//! Test restores, which verify that a stored backup yields a data directory that a node can open.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,10 +12,10 @@ use crate::backup::personal::scratch_in;
 use crate::backup::{Backup, bring_to_the_end, make_private, open, owner, restore, settings};
 
 impl Store {
-    /// The newest backup of a data directory's node, or else of its cluster.
+    /// Returns the newest backup of the node that owns `data_dir`, falling back to the newest of its cluster.
     ///
     /// # Errors
-    /// When there is none, or the record of the newest is damaged.
+    /// Fails if there is no backup, or the newest backup's record is corrupt.
     pub async fn newest_of(&self, data_dir: &Path) -> anyhow::Result<Stored> {
         let (cluster, node) = owner(data_dir)?;
         let catalog = self.catalog(&cluster.to_string()).await?;
@@ -32,7 +32,7 @@ impl Store {
     /// Restores a backup within `scratch`, opens the result without a network, and deletes it. Readings are verified but not written.
     ///
     /// # Errors
-    /// When the log or the state cannot be restored. Other damage is in the result.
+    /// Fails if the log or the snapshot cannot be restored. Other damage is reported in the result.
     pub async fn test_restore(&self, stored: &Stored, with_readings: bool, scratch: &Path) -> anyhow::Result<Backup> {
         let work = scratch_in(scratch)?;
         let (backup, data_dir) = (work.path().join("backup"), work.path().join("data"));
@@ -43,7 +43,7 @@ impl Store {
         Box::pin(bring_to_the_end(settings(&data_dir, cluster, node))).await?;
         if with_readings {
             restored.readings = self.each_reading(stored, &open(&backup)?, |_| Ok(())).await?;
-            // The backup itself has reported those that no node had.
+            // Ignore readings that the backup already reported as missing on all nodes.
             let reported: BTreeSet<&String> = stored.missing.iter().map(|(_, digest)| digest).collect();
             let lost = restored
                 .readings
@@ -60,10 +60,10 @@ impl Store {
         Ok(restored)
     }
 
-    /// Makes the next backup of a data directory read these readings, and all other kinds of objects that it relies on.
+    /// Makes the next backup of `data_dir` re-verify these readings, and all objects that it needs other than readings.
     ///
     /// # Errors
-    /// When the data directory cannot be written.
+    /// Fails if the data directory cannot be written.
     pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
         let cache = self.cache(data_dir);
         make_private(&cache)?;

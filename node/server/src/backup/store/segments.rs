@@ -1,17 +1,18 @@
 //! Personal records and tombstones, packed into the objects of a store.
 //!
-//! An entry is its commitment, the code of its kind (0 for a tombstone), a big-endian u32 length and the bytes. The commitments
-//! decide where a segment ends (content-defined chunking), so a new or erased record changes only the segments around it. The
-//! entries after the last full segment are cut finer, so that they are not all uploaded with every backup.
+//! Each entry consists of its commitment, its kind code (0 for a tombstone), a big-endian u32 length and the bytes.
+//! Segment boundaries depend on the commitments (content-defined chunking), so a new or erased record changes only
+//! nearby segments. The tail after the last full segment is split into smaller segments, so that it is not uploaded in
+//! full with every backup.
 
 use bytes::{Buf as _, BufMut as _};
 use portcullis_domain::id::Digest;
 use portcullis_personal::Record;
 
-/// The mean size of a full segment, and of those after the last one.
+/// Mean sizes of a full segment and of a tail segment.
 const FULL_BYTES: u64 = 512 << 10;
 const TAIL_BYTES: u64 = 16 << 10;
-/// A segment ends at this size, whatever its commitments.
+/// Forces a segment boundary at this size.
 const MAX_BYTES: usize = 4 << 20;
 const TOMBSTONE: u8 = 0;
 
@@ -23,12 +24,12 @@ fn draw(id: Digest) -> u64 {
 #[derive(Default)]
 pub(super) struct Packer {
     open: Vec<u8>,
-    /// Where `open` is cut if it turns out to be the tail.
+    /// Offsets at which to split `buffer` if it ends up as the tail.
     cuts: Vec<usize>,
 }
 
 impl Packer {
-    /// Adds a record, or else a tombstone. Returns the segment that it completes.
+    /// Adds a record, or a tombstone if `record` is `None`. Returns a segment if this entry completes one.
     pub(super) fn push(&mut self, id: Digest, record: Option<&Record>) -> Option<Vec<u8>> {
         let (kind, bytes) = record.map_or((TOMBSTONE, &[][..]), |record| (record.kind().code(), record.bytes()));
         let start = self.open.len();
@@ -57,7 +58,7 @@ impl Packer {
     }
 }
 
-/// The entries of a segment. Of a damaged one, it yields records that match their commitments; tombstones have no such proof.
+/// Decodes a segment's entries. Records that do not match their commitments are skipped; tombstones cannot be verified.
 pub(super) fn unpack(mut segment: &[u8]) -> impl Iterator<Item = (Digest, Option<Record>)> {
     std::iter::from_fn(move || {
         loop {

@@ -1,4 +1,5 @@
-//! The snapshot in a store: a delta against that of the node's previous backup, which the cache keeps, and occasionally a new base.
+//! Uploads and downloads snapshots. Each is stored as a delta against the cached snapshot of the node's previous
+//! backup, or occasionally as a new base.
 
 use std::io::Read as _;
 use std::path::Path;
@@ -13,7 +14,7 @@ use super::inventory::Inventory;
 use super::stored::{Chain, matches_key};
 use super::{DAY_MS, Store, Stored, delta};
 
-/// In the cache.
+/// Cache file with the previous backup's snapshot.
 pub(super) const PREVIOUS: &str = "snapshot";
 /// Limits the work of a restore: a day of backups every five minutes.
 const DELTAS_MAX: usize = 288;
@@ -21,7 +22,7 @@ const DELTAS_MAX: usize = 288;
 const BASE_AGE_MAX_MS: u64 = 7 * DAY_MS;
 const PART_BYTES: usize = 4 << 20;
 
-/// The chain of the previous backup and its snapshot, if it is intact and worth extending.
+/// Returns the previous backup's delta chain and snapshot, if the chain is intact and within its limits.
 async fn extendable(
     inventory: &Inventory<'_>,
     previous: Option<&Stored>,
@@ -87,10 +88,10 @@ pub(super) async fn upload(
     Ok(chain)
 }
 
-/// Keeps the snapshot of a finished backup in the cache. If that fails, the next backup uploads a new base.
+/// Caches the snapshot of a finished backup. If that fails, the next backup uploads a new base.
 pub(super) fn remember(cache: &Path, file: &Path, snapshot: &[u8]) {
     let path = cache.join(PREVIOUS);
-    // It may be a link to one of the node's snapshots, and must never be overwritten in place.
+    // The cached file may be a hard link to one of the node's snapshots, so never overwrite it in place.
     if (std::fs::remove_file(&path).is_ok() || !path.exists()) && std::fs::hard_link(file, &path).is_err() {
         let _ = std::fs::write(path, snapshot);
     }

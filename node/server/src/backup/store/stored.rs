@@ -8,43 +8,43 @@ use serde::{Deserialize, Serialize};
 
 use crate::backup::PersonalGap;
 
-/// The whole snapshot, and the files of the personal data store. Written while a rollback to 0.4.0 is possible.
+/// The format with a whole snapshot and the personal data store's files. Written while a rollback to 0.4.0 is possible.
 pub(super) const FILES: u32 = 1;
-/// Deltas of the snapshot, and segments of personal records.
+/// The format with snapshot deltas and segments of personal records.
 pub(super) const DELTAS: u32 = 2;
-/// A record starts with a field that holds the SHA-256 of the text after it. Those of 0.4.0 and earlier do not.
+/// A record's first field holds the SHA-256 of the remaining text. Records from 0.4.0 and earlier lack this field.
 const CHECKSUM: &str = "{\"sha256\":\"";
 
-/// One backup in a store.
+/// The metadata of one backup in a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stored {
     pub(super) format: u32,
-    /// Names it: entries of the decision log, time and node. Later backups of a cluster sort last.
+    /// The backup's ID, made of the log size, time and node. Later backups of a cluster sort last.
     pub id: String,
     /// The cluster that was backed up.
     pub cluster: String,
-    /// The node whose folder it was.
+    /// The node that was backed up.
     pub node: u64,
-    /// When it was made, milliseconds since 1970.
+    /// The creation time, in milliseconds since 1970.
     pub made_ms: u64,
-    /// Entries of the decision log.
+    /// Number of entries in the decision log.
     pub log_size: u64,
-    /// Merkle root over them.
+    /// Merkle root of the decision log.
     pub log_root: String,
-    /// The file that says whose folder it is.
+    /// The content of the data directory's `meta/node` file.
     pub(super) owner: String,
-    /// Path of the snapshot in a data folder.
+    /// Path of the snapshot within the data directory.
     pub(super) snapshot: String,
-    /// Paths of the full bundles are numbered from 0 up to this.
+    /// Number of full bundles, which are numbered from 0.
     pub(super) bundles: u64,
-    /// The readings of so many entries were looked for. Fewer than `log_size` if the backup left readings out.
+    /// Number of log entries whose readings the backup covers. Less than `log_size` if the backup omitted readings.
     pub readings_through: u64,
-    /// Those that nobody had, as inspection and digest. The next backup asks again.
+    /// The readings that no node had, as (inspection, digest). The next backup retries them.
     pub missing: Vec<(u64, String)>,
     /// In format 1, the parts of the personal data store: name and SHA-256.
     #[serde(default)]
     pub(super) personal: BTreeMap<String, String>,
-    /// The personal records that it lacks; none if they were not counted, as in backups of 0.3.0.
+    /// The personal records missing from the backup; `None` if they were not counted, as in backups from 0.3.0.
     #[serde(default)]
     pub personal_gap: Option<PersonalGap>,
     /// In format 2, the SHA-256 of each segment of personal records.
@@ -53,7 +53,7 @@ pub struct Stored {
     /// In format 2, the snapshot.
     #[serde(default)]
     pub(super) state: Option<Chain>,
-    /// The size of the access log that its node has uploaded.
+    /// Size of the access log that the node has uploaded.
     #[serde(default)]
     pub(super) access_log_bytes: u64,
 }
@@ -63,11 +63,11 @@ pub struct Stored {
 pub(super) struct Chain {
     /// For each delta, the SHA-256 of its parts.
     pub(super) deltas: Vec<Vec<String>>,
-    /// Of the snapshot.
+    /// SHA-256 of the reconstructed snapshot.
     pub(super) sha256: String,
     pub(super) base_ms: u64,
     pub(super) base_bytes: u64,
-    /// Of the deltas after the base.
+    /// Total size of the deltas after the base.
     pub(super) delta_bytes: u64,
 }
 
@@ -99,12 +99,12 @@ impl Stored {
             .ok_or(Unreadable::Damaged)
     }
 
-    /// Whether it is known to have its personal records.
+    /// Returns whether the personal records were counted and none is missing without acknowledgement.
     pub(super) fn is_complete(&self) -> bool {
         self.personal_gap.is_some_and(PersonalGap::is_complete)
     }
 
-    /// Whether its files stay within the folder that it is downloaded into.
+    /// Returns whether the record's file paths stay within the download directory.
     fn is_sound(&self) -> bool {
         let index = self
             .snapshot
@@ -128,7 +128,7 @@ impl Stored {
             .map(|digest| self.personal_key(digest))
     }
 
-    /// The snapshot in format 1.
+    /// Returns the snapshot's key in format 1.
     pub(super) fn state_key(&self) -> String {
         format!("{}/state/{}", self.cluster, self.id)
     }
@@ -137,7 +137,7 @@ impl Stored {
         format!("{}/state/{}/{digest}", self.cluster, self.node)
     }
 
-    /// The objects that are deleted with the last backup that names them.
+    /// Returns the keys of the objects that are pruned once no backup refers to them.
     pub(super) fn prunable_keys(&self) -> impl Iterator<Item = String> {
         let deltas = self.state.iter().flat_map(|chain| chain.deltas.iter().flatten());
         let whole = self.state.is_none().then(|| self.state_key());

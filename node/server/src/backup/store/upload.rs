@@ -1,4 +1,4 @@
-//! Makes a backup in a store.
+//! Creates a backup in a store.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Seek as _, Write as _};
@@ -22,20 +22,21 @@ use crate::backup::{
     BUNDLES_WITHIN, LOOK, RunningNodes, gather, make_private, newest_snapshot, open, owner, personal, write_down,
 };
 
-/// What one run has done.
+/// The result of one backup run.
 #[derive(Debug)]
 pub struct Made {
     /// The backup.
     pub stored: Stored,
     /// Bytes that were uploaded.
     pub uploaded: u64,
-    /// Older backups that were deleted.
+    /// Number of older backups that were deleted.
     pub pruned: usize,
-    /// The objects that the store had lost or damaged. This backup has replaced them, does not need them, or counts them as missing.
+    /// Keys of stored objects found to be missing or corrupt. This backup has replaced them, does not need them, or
+    /// counts them as missing.
     pub lost_objects: Vec<String>,
-    /// The readings in the store that there was no time to verify. The next backup continues with them.
+    /// Number of stored readings left unverified because time ran out. The next backup continues with them.
     pub readings_unverified: u64,
-    /// What is damaged in the data directory.
+    /// Descriptions of corruption found in the data directory.
     pub damage: Vec<String>,
 }
 
@@ -44,7 +45,7 @@ impl Store {
     /// missing, it then deletes older backups except the twelve newest and the last of each of `keep_days` days.
     ///
     /// # Errors
-    /// When the node runs and does not respond, its log or state is damaged, or the store fails.
+    /// Fails if the node is running but unresponsive, its log or snapshot is corrupt, or a store operation fails.
     pub async fn make(
         &self,
         data_dir: &Path,
@@ -121,7 +122,7 @@ impl Store {
             .as_ref()
             .is_some_and(|readings| with_readings || readings.is_empty())
         {
-            // If it stays, the next backup merely reads more.
+            // If removal fails, the next backup merely verifies more objects.
             let _ = std::fs::remove_file(cache.join(SUSPECT));
         }
         if stored.state.is_some() {
@@ -148,7 +149,8 @@ impl Store {
         })
     }
 
-    /// Writes the record, and withdraws it if an object has gone meanwhile, through an expiry rule or another node's pruning.
+    /// Writes the backup's record. Deletes it again if a lifecycle rule or another node's pruning has meanwhile removed
+    /// a required object.
     async fn commit(&self, inventory: &Inventory<'_>, stored: &Stored) -> anyhow::Result<()> {
         inventory.put(&stored.key(), stored.to_json()?.into()).await?;
         let mut needed: BTreeSet<String> = stored.prunable_keys().collect();
@@ -187,7 +189,8 @@ impl Source<'_> {
         Ok(())
     }
 
-    /// Returns what is damaged. New objects are spooled first: while the store is being read, erasures on the node are not final.
+    /// Uploads the personal data and returns descriptions of any corruption. Spools new objects to disk first, because
+    /// the node cannot finalize erasures while its personal data store is being read.
     async fn add_personal(&self, stored: &mut Stored) -> anyhow::Result<Vec<String>> {
         let mut known = BTreeSet::new();
         if let Some(previous) = self.previous.filter(|previous| previous.format == stored.format) {
@@ -244,7 +247,7 @@ impl Source<'_> {
     }
 
     async fn add_readings(&self, stored: &mut Stored, runs: bool, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
-        // The folder of a node that runs is read through the node.
+        // Fetch a running node's readings through its API, not from its files.
         let here = (!runs)
             .then(|| StoredReadings::open(Arc::new(StdDisk), self.data_dir))
             .transpose()?;
@@ -284,8 +287,8 @@ impl Source<'_> {
     }
 }
 
-/// The newest snapshot of a data folder: opened, by its path, and as bytes. A node that runs may replace it meanwhile, or still be
-/// writing its last bundle.
+/// Returns a reader for the newest snapshot, its relative path and its bytes. Retries for a running node, which may
+/// replace the snapshot or still be writing its last bundle.
 async fn read_state(data_dir: &Path, runs: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
     let read = || {
         let name = newest_snapshot(data_dir)?;
