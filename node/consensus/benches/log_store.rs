@@ -1,8 +1,8 @@
-//! Durable appends to the Raft log, beside what the disk gives to a plain file in the same run.
+//! Benchmarks durable appends to the Raft log against plain file writes on the same disk.
 //!
-//! `cargo bench -p portcullis-consensus --bench log_store`. The folder is that of `TMPDIR`; on a file system in memory the
-//! figures say nothing. An entry has 256 bytes; each append waits until it is durable before the next one begins.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-consensus --bench log_store`. Files go to `TMPDIR`; results on an in-memory file
+//! system are meaningless. Entries are 256 bytes, and each append is durable before the next one starts.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -15,7 +15,7 @@ use tokio::runtime::Runtime;
 
 const ENTRY: usize = 256;
 const BATCHES: [u64; 3] = [1, 64, 1024];
-/// Length of the preallocated file; writing starts again at its beginning.
+/// Size of the preallocated file. Writes wrap around at its end.
 const FILE: u64 = 64 << 20;
 
 fn durable_append(criterion: &mut Criterion) {

@@ -1,7 +1,8 @@
-//! The commands of one Raft entry, packed by the leader and read again by each node that applies them.
+//! Benchmarks encoding commands into a Raft entry (on the leader) and decoding them (on every node).
 //!
-//! `cargo bench -p portcullis-consensus --bench proposal`. Entries of 1, 32 and 64 commands; 64 is the most that one takes.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-consensus --bench proposal`. Entries hold 1, 32 or 64 commands; 64 is the
+//! maximum.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use std::hint::black_box;
 

@@ -1,4 +1,4 @@
-//! What the benches need of the insides. Not part of the interface.
+//! Internals exposed for benchmarks. Not part of the public API.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,29 +18,29 @@ use crate::raft_log::types::{Entry, Proposal, TypeConfig, log_id};
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
 
-/// The bytes of a Raft entry with these commands.
+/// Encodes `commands` as the payload of a Raft entry.
 ///
 /// # Panics
-/// When a command is too large for one.
-#[allow(clippy::expect_used, reason = "a bench that cannot go on fails")]
+/// Panics if a command is too large for an entry.
+#[allow(clippy::expect_used, reason = "benchmarks may panic")]
 pub fn pack(commands: &[Command]) -> Bytes {
     let mut packing = EntryBuilder::default();
     for command in EncodedCommand::all(commands) {
-        packing.push(&command).expect("a command of a usual size");
+        packing.push(&command).expect("command should fit in an entry");
     }
     packing.finish(Timestamp::ZERO).0
 }
 
-/// The commands of a Raft entry.
+/// Decodes the commands of a Raft entry.
 ///
 /// # Panics
-/// When the bytes are not those of one.
-#[allow(clippy::expect_used, reason = "a bench that cannot go on fails")]
+/// Panics if `entry` is malformed.
+#[allow(clippy::expect_used, reason = "benchmarks may panic")]
 pub fn unpack(entry: &Bytes) -> Vec<Command> {
-    Proposal(entry.clone()).commands().expect("an entry")
+    Proposal(entry.clone()).commands().expect("entry should decode")
 }
 
-/// The Raft log of a node, and nothing around it.
+/// A standalone Raft log store.
 pub struct Log {
     store: LogStore,
     next: u64,
@@ -53,25 +53,26 @@ impl std::fmt::Debug for Log {
 }
 
 impl Log {
-    /// A new log in an empty folder.
+    /// Creates a log in an empty directory.
     ///
     /// # Panics
-    /// When that fails.
-    #[allow(clippy::expect_used, reason = "a bench that cannot go on fails")]
+    /// Panics if the log cannot be created.
+    #[allow(clippy::expect_used, reason = "benchmarks may panic")]
     pub fn create(folder: &Path) -> Self {
         let disk: Arc<dyn Disk> = Arc::new(StdDisk);
         let store = LogStore::open(&disk, folder, &LogSettings::default(), false, Blocking::Threads);
         Log {
-            store: store.expect("a new log"),
+            store: store.expect("failed to create the log"),
             next: 0,
         }
     }
 
-    /// Appends that many entries with this payload in one call and waits until they are durable. Keeps the newest 20 000.
+    /// Appends `count` entries in one call and waits until they are durable. Periodically purges all but the newest
+    /// 20,000.
     ///
     /// # Panics
-    /// When that fails.
-    #[allow(clippy::expect_used, reason = "a bench that cannot go on fails")]
+    /// Panics if the append or purge fails.
+    #[allow(clippy::expect_used, reason = "benchmarks may panic")]
     pub async fn append(&mut self, count: u64, payload: &Bytes) {
         let next = self.next;
         let entries = (next..next + count).map(|index| {
@@ -80,12 +81,12 @@ impl Log {
         });
         let (done, durable) = TypeConfig::oneshot();
         let appended = self.store.append(entries, IOFlushed::signal(done)).await;
-        appended.expect("an append");
-        durable.await.expect("an answer").expect("a durable append");
+        appended.expect("append failed");
+        durable.await.expect("flush callback was dropped").expect("flush failed");
         self.next += count;
         if next / 256 != self.next / 256 && self.next > 20_000 {
             let purged = self.store.purge(log_id(1, 1, self.next - 20_000)).await;
-            purged.expect("a purge");
+            purged.expect("purge failed");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What callers of consensus are told when something does not work.
+//! Error types of the consensus API.
 
 use std::io;
 use std::path::PathBuf;
@@ -7,111 +7,111 @@ use std::time::Duration;
 use crate::snapshots::SnapshotError;
 use crate::storage::data_folder::DataFolderError;
 
-/// Why a node does not start.
+/// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// The data folder is refused.
+    /// The data directory cannot be used.
     #[error(transparent)]
     DataFolder(#[from] DataFolderError),
-    /// The newest snapshot cannot be used, for a reason that the one before it would not cure.
+    /// The newest snapshot is unusable, and falling back to an older snapshot would not help.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// The newest snapshot is damaged, and the Raft log does not lead up to it from the one before it.
+    /// The newest snapshot is damaged, and its state cannot be rebuilt from an older snapshot and the Raft log.
     #[error(
         "{0}, and the Raft log cannot rebuild it from an earlier snapshot; remove this node from the cluster and add \
          a new one with a new id, or, if the data directory was just restored, restore it again; never put back an \
          older copy of a data directory: it lacks later entries and votes"
     )]
     NeededSnapshot(#[source] SnapshotError),
-    /// The file system refuses the Raft log; nothing says that it is damaged.
+    /// Opening the Raft log failed with an I/O error. There is no sign of corruption.
     #[error(
         "the Raft log in {folder} cannot be opened: {source}; check the disk, its free space and the directory \
          permissions, then restart"
     )]
     LogIo {
-        /// Where it is.
+        /// The Raft log directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The Raft log begins behind the newest snapshot.
+    /// Entries are missing between the newest snapshot and the start of the Raft log.
     #[error(
         "the Raft log was purged up to entry {purged}, but {}: the entries between are missing; put back the newest file of \
          {folder} if it was removed, otherwise remove this node from the cluster and add a new one with a new id",
         snapshot.map_or("there is no snapshot".to_owned(), |index| format!("the newest snapshot ends at entry {index}"))
     )]
     Gap {
-        /// Folder of the snapshots.
+        /// The snapshot directory.
         folder: PathBuf,
         /// Last entry removed from the Raft log.
         purged: u64,
         /// Last entry in the newest snapshot.
         snapshot: Option<u64>,
     },
-    /// The Raft log cannot be read.
+    /// The Raft log is corrupt.
     #[error(
         "the Raft log in {folder} is damaged: {source}; this is not an incomplete write from a crash, which would \
          have been truncated; do not repair it by hand: remove this node from the cluster and add a new one with a \
          new id"
     )]
     Log {
-        /// Where it is.
+        /// The Raft log directory.
         folder: PathBuf,
-        /// What is wrong.
+        /// A description of the corruption.
         source: io::Error,
     },
-    /// The Raft log is whole and not for this program.
+    /// The Raft log is intact, but incompatible with this binary.
     #[error("the Raft log in {folder} is incompatible with this binary: {source}")]
     LogForeign {
-        /// Where it is.
+        /// The Raft log directory.
         folder: PathBuf,
-        /// What is wrong, and what to do.
+        /// The incompatibility and its remedy.
         source: io::Error,
     },
-    /// The decision log's folder cannot be read.
+    /// The decision log directory cannot be read.
     #[error(
         "the decision log in {folder} cannot be opened: {source}; check the disk and the directory permissions, then \
          restart"
     )]
     DecisionLog {
-        /// Where it is.
+        /// The decision log directory.
         folder: PathBuf,
-        /// Why.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The raw readings that are kept here cannot be opened.
+    /// The local store of raw readings cannot be opened.
     #[error("{0}")]
     Blobs(#[source] io::Error),
-    /// Snapshot, bundles and Raft log do not give a state.
+    /// The state cannot be restored from the snapshot, bundles and Raft log.
     #[error(
         "the state of this node cannot be restored: {0}; if no remedy is given, restart; if the error persists, \
          remove this node from the cluster and add a new one with a new id"
     )]
     Restore(String),
-    /// A setting that cannot work.
+    /// A setting is invalid.
     #[error("consensus settings: {0}")]
     Settings(String),
 }
 
-/// Why a command certainly had no effect.
+/// The reason that a command was definitely not applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// Too many commands are waiting here.
+    /// The proposal queue is full.
     Overloaded,
-    /// Nobody leads, or the leader has no quorum, or it cannot be reached.
+    /// There is no leader, or the leader is unreachable or has no quorum.
     NoLeader,
-    /// The leader has lost its quorum: it was cut off, or too many nodes are down.
+    /// The leader has lost its quorum, because of a network partition or because too many nodes are down.
     NoQuorum,
-    /// It waited for its turn until its deadline.
+    /// The command's deadline expired while it was queued.
     Deadline,
-    /// It is larger than one command may be.
+    /// The command exceeds the size limit.
     TooLarge,
-    /// The leader cannot read it: it runs another version.
+    /// The leader cannot decode the command, because it runs a different version.
     Unreadable,
 }
 
 impl Reason {
-    /// The stable text form.
+    /// Returns the stable error code.
     pub fn as_str(self) -> &'static str {
         match self {
             Reason::Overloaded => "OVERLOADED",
@@ -137,29 +137,29 @@ impl Reason {
     }
 }
 
-/// Why a proposal has no outcome.
+/// An error from proposing a command.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// It certainly had and will have no effect.
+    /// The command was not applied and never will be.
     #[error("not applied ({}): {detail}; {}", reason.as_str(), advice(*retry_after))]
     NotApplied {
-        /// Why.
+        /// The machine-readable cause.
         reason: Reason,
-        /// More about it.
+        /// A human-readable explanation.
         detail: String,
-        /// When trying again makes sense. Zero when it never does.
+        /// Suggested delay before retrying. Zero means that a retry cannot succeed.
         retry_after: Duration,
     },
-    /// It may have had or may still have an effect: ask again with the same request id.
+    /// The command may have been applied, or may still be. Retry with the same request id.
     #[error("outcome unknown: {detail}")]
     Unknown {
-        /// What happened.
+        /// A human-readable explanation.
         detail: String,
     },
     /// This node has stopped. The command had no effect.
     #[error("this node has stopped: {detail}")]
     Stopped {
-        /// Why.
+        /// The reason that the node stopped.
         detail: String,
     },
 }
@@ -172,7 +172,7 @@ fn advice(retry_after: Duration) -> String {
 }
 
 impl OpenError {
-    /// What a failure to open the Raft log means.
+    /// Classifies a failure to open the Raft log.
     pub(crate) fn of_log(folder: PathBuf, source: io::Error) -> Self {
         match source.kind() {
             io::ErrorKind::InvalidData => OpenError::Log { folder, source },
@@ -205,44 +205,44 @@ impl ProposeError {
     }
 }
 
-/// Why a read has no answer.
+/// An error from reading the ledger, the decision log or raw readings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// No leader with a quorum confirmed the read in time.
     #[error("no leader with a quorum confirmed the read within {} ms; try again", waited.as_millis())]
     NoQuorum {
-        /// How long was tried.
+        /// Time spent before giving up.
         waited: Duration,
     },
-    /// The entry is in a bundle that this replica lacks, and no other node could give it.
+    /// The entry's bundle is missing on this replica, and no peer supplied it.
     #[error(
         "entry {entry} of the decision log is not on this node yet and no other node supplied it: {detail}; try \
          again or use another node"
     )]
     NotHere {
-        /// The entry.
+        /// The requested entry number.
         entry: u64,
-        /// What the others said.
+        /// The errors from the peers.
         detail: String,
     },
-    /// The index is being opened after a start, or made again from the log.
+    /// The index is still being opened after startup, or is being rebuilt from the log.
     #[error(
         "the index of this node is {}; try again in a moment or use another node",
         indexed.map_or("being opened".to_owned(), |indexed| format!("being built: {indexed} of {size} entries are indexed"))
     )]
     IndexBehind {
-        /// Entries in it; none while it is being opened.
+        /// Number of indexed entries, or `None` while the index is being opened.
         indexed: Option<u64>,
         /// Entries in the log.
         size: u64,
     },
-    /// No node gave the readings, and one that may have them did not answer.
+    /// No node supplied the readings, and a node that may have them did not respond.
     #[error("the readings are on a node that does not answer now: {detail}; try again when it is back")]
     ReadingAway {
-        /// What the others said.
+        /// The errors from the peers.
         detail: String,
     },
-    /// What is on disk is damaged or cannot be read.
+    /// Stored data is corrupt or unreadable.
     #[error("{0}")]
     Storage(String),
     /// This node has stopped.
@@ -250,37 +250,37 @@ pub enum ReadError {
     Stopped,
 }
 
-/// Why leadership or membership did not change.
+/// An error from a membership change or leadership transfer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
     /// Only the leader can do this.
     #[error("this node is not the leader; the leader is {}", leader.map_or("unknown".to_owned(), |id| format!("node {id}")))]
     NotLeader {
-        /// Who leads, as far as known.
+        /// The current leader, if known.
         leader: Option<u64>,
     },
-    /// It did not happen in time. It may still happen.
+    /// The change timed out, but may still complete.
     #[error("not finished within {} ms; it may still complete", waited.as_millis())]
     Deadline {
-        /// How long was waited.
+        /// The timeout that expired.
         waited: Duration,
     },
-    /// The node that was to lead has not taken over in time.
+    /// The target of a leadership transfer did not take over in time.
     #[error(
         "node {to} did not become leader within {} ms; this node has stepped down and serves no requests until a new \
          leader is elected, which takes one election timeout",
         waited.as_millis()
     )]
     NotTaken {
-        /// Who was to lead.
+        /// The target node.
         to: u64,
-        /// How long was waited.
+        /// The timeout that expired.
         waited: Duration,
     },
-    /// The node lost the lead before it was decided.
+    /// This node lost leadership before the change was committed, so the outcome is unknown.
     #[error("the leader changed before the change was committed, so the outcome is unknown; check the voters first")]
     Unknown,
-    /// Raft refuses it.
+    /// The change was rejected.
     #[error("refused: {0}")]
     Refused(String),
     /// This node has stopped.

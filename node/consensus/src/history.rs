@@ -1,8 +1,9 @@
-//! A node's history without a node: written into an empty folder, or read and checked in a folder that nobody uses.
+//! Offline access to a node's history (its decision log and snapshot): writes it to an empty data directory, or reads
+//! and verifies it in a directory that is not in use.
 //!
-//! What is written is what a node would have after it has applied the Raft log up to a snapshot and purged all of it: full
-//! bundles of the decision log and a snapshot. A node opens the folder as its own. Measuring, restoring and backing up
-//! millions of inspections need this, because applying them through consensus takes hours.
+//! The writer produces full bundles and a snapshot, as if a node had applied and then purged its whole Raft log. A node
+//! can open the result directly. Benchmarks, backups and restores need this, because applying millions of inspections
+//! through consensus takes hours.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -27,25 +28,25 @@ use crate::snapshots::{SnapshotError, Snapshots};
 use crate::storage::data_folder::{DataFolder, DataFolderError, owner_of};
 use crate::storage::disk::Disk;
 
-/// Bundles that are made durable together.
+/// Number of bundles that are written and synced together.
 const BATCH: usize = 8;
 
-/// Why a history cannot be written or read.
+/// An error from writing or reading a history.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    /// The folder is refused.
+    /// The data directory cannot be used.
     #[error(transparent)]
     DataFolder(#[from] DataFolderError),
-    /// The folder holds something already.
+    /// The directory already contains a node's state.
     #[error("{folder} already holds the state of a node; a history can only be written to an empty directory")]
     NotEmpty {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
     },
-    /// There is nothing to read.
+    /// The directory contains no snapshot.
     #[error("{folder} holds no snapshot: it is not a data directory, or the node has not taken its first snapshot yet")]
     NoSnapshot {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
     },
     /// No snapshot can be used.
@@ -54,8 +55,8 @@ pub enum HistoryError {
     /// A file cannot be written or read, or is damaged.
     #[error("{0}")]
     File(io::Error),
-    /// The members are not a membership.
-    #[error("the members of the cluster: {0}")]
+    /// The members do not form a valid Raft membership.
+    #[error("invalid cluster membership: {0}")]
     Members(String),
 }
 
@@ -65,7 +66,7 @@ impl From<io::Error> for HistoryError {
     }
 }
 
-/// Writes a history. Holds a few bundles in memory, whatever its length. Calls block.
+/// Writes a history of any length, buffering only a few bundles in memory. All methods block.
 #[derive(Debug)]
 pub struct HistoryWriter {
     data_folder: DataFolder,
@@ -74,15 +75,15 @@ pub struct HistoryWriter {
     roots: Vec<Digest>,
     /// Full bundles that are not written yet.
     full: Vec<Bundle>,
-    /// Leaves after them.
+    /// Leaves after the last full bundle.
     open: Vec<Bytes>,
 }
 
 impl HistoryWriter {
-    /// Claims the folder of the settings for their node and cluster. The folder must be empty or not exist.
+    /// Initializes the data directory in `settings` for its node and cluster. The directory must be empty or not exist.
     ///
     /// # Errors
-    /// When it is not empty, or cannot be made.
+    /// Fails if the directory is not empty or cannot be created.
     pub fn create(settings: &Settings) -> Result<Self, HistoryError> {
         let disk = &settings.disk;
         let data_folder = DataFolder::open(disk, &settings.folder, settings.cluster, settings.node)?;
@@ -103,10 +104,11 @@ impl HistoryWriter {
         })
     }
 
-    /// Like [`Self::create`], for a history that continues that of `reader` without copying it. The caller provides its bundles.
+    /// Like [`Self::create`], but continues the history of `reader`. Existing bundles are not copied: the caller must
+    /// put them in place.
     ///
     /// # Errors
-    /// As there, and when the reader's directory lacks a bundle.
+    /// Same as `create`. Also fails if a bundle is missing from the reader's directory.
     pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
         let mut names = (0..reader.bundles()).map(Bundle::file_name);
         if let Some(name) = names.find(|name| !reader.disk.exists(&reader.folder.join("tlog").join(name))) {
@@ -130,7 +132,7 @@ impl HistoryWriter {
     /// Adds the canonical bytes of the next leaf.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub fn push(&mut self, leaf: Bytes) -> Result<(), HistoryError> {
         self.open.push(leaf);
         if self.open.len() as u64 == LEAVES {
@@ -151,16 +153,17 @@ impl HistoryWriter {
         Ok(())
     }
 
-    /// Writes the snapshot: the ledger that has written exactly these leaves, and the voters with their addresses. The Raft
-    /// log stays empty and goes on behind the snapshot. Folders of several nodes of one cluster have to be finished with the
-    /// same ledger and members. Frees the folder.
+    /// Writes the snapshot and unlocks the directory. The Raft log is left empty and continues after the snapshot.
+    ///
+    /// `ledger` must have produced exactly the pushed leaves, and `members` become the voters. All directories of one
+    /// cluster must be finished with the same ledger and members.
     ///
     /// # Errors
-    /// When the leaves are not those of the ledger, or the disk fails.
+    /// Fails if the leaves do not match the ledger, or on a disk error.
     pub fn finish(mut self, ledger: &Ledger, members: BTreeMap<u64, Member>) -> Result<(), HistoryError> {
         self.write_full()?;
         let (size, _) = head_of(ledger);
-        // As if each leaf had been an entry of its own, in the term before the first election.
+        // Use a synthetic log id: one Raft entry per leaf, in the term before the first election.
         let last = Some(log_id(0, 0, size));
         let voters: BTreeSet<u64> = members.keys().copied().collect();
         let membership =
@@ -177,31 +180,31 @@ impl HistoryWriter {
     }
 }
 
-/// The raw readings that a decision log names and that were not deleted by the port's rules.
+/// The raw readings that a decision log references, excluding those deleted by the retention rules.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NamedReadings {
-    /// How many there are.
+    /// Number of referenced readings.
     pub count: u64,
-    /// Those that are not in the folder.
+    /// Referenced readings that are not in the directory.
     pub missing: Vec<Digest>,
 }
 
-/// Reads a history: up to the newest snapshot, not what is in the Raft log after it. Changes nothing. Calls block.
+/// Reads a history up to the newest snapshot, without modifying it. Later Raft entries are ignored. All methods block.
 #[derive(Debug)]
 pub struct HistoryReader {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     bundles: BundleStore,
     content: SnapshotContent,
-    /// No newer snapshot was passed over as damaged.
+    /// `false` if a newer snapshot was skipped because it is damaged.
     newest: bool,
 }
 
 impl HistoryReader {
-    /// Reads the newest snapshot that is whole.
+    /// Opens the newest intact snapshot.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if there is no intact snapshot.
     pub fn open(disk: Arc<dyn Disk>, folder: &Path) -> Result<Self, HistoryError> {
         let nothing = || HistoryError::NoSnapshot {
             folder: folder.to_owned(),
@@ -224,18 +227,18 @@ impl HistoryReader {
         })
     }
 
-    /// The ledger that has written the leaves.
+    /// Returns the ledger stored in the snapshot.
     pub fn ledger(&self) -> &Ledger {
         &self.content.ledger
     }
 
-    /// Number of leaves, and the Merkle root over them.
+    /// Returns the log's size and Merkle root.
     pub fn head(&self) -> (u64, Digest) {
         head_of(&self.content.ledger)
     }
 
-    /// The leaves from number `from` on, in order, with the number of each. Each bundle is checked to its last byte against
-    /// the root of the log before any of its leaves is given. Ends after an error.
+    /// Iterates over entry numbers and leaves in order, starting at `from`. Each bundle is fully verified against the
+    /// log's root before any of its leaves is yielded. The iterator ends after an error.
     pub fn leaves(&self, from: u64) -> impl Iterator<Item = Result<(u64, Bytes), HistoryError>> + '_ {
         let mut number = from / LEAVES;
         let mut skip = (from % LEAVES) as usize;
@@ -265,12 +268,12 @@ impl HistoryReader {
         })
     }
 
-    /// Whether it reads the newest snapshot of the folder, and not an older one because that is damaged.
+    /// Returns `false` if the reader fell back to an older snapshot because the newest is damaged.
     pub fn is_of_newest_snapshot(&self) -> bool {
         self.newest
     }
 
-    /// How many full bundles the log has.
+    /// Returns the number of full bundles.
     pub fn bundles(&self) -> u64 {
         self.content.roots.len() as u64
     }
@@ -278,7 +281,7 @@ impl HistoryReader {
     /// Checks a full bundle against the root of the log, and returns its path within the folder.
     ///
     /// # Errors
-    /// When it is missing or damaged.
+    /// Fails if the bundle is missing or damaged.
     pub fn verified_bundle(&self, number: u64) -> Result<String, HistoryError> {
         let root = self.content.roots.get(number as usize);
         let root = root.ok_or_else(|| io::Error::other(format!("the log has no bundle {number}")))?;
@@ -286,7 +289,7 @@ impl HistoryReader {
         Ok(format!("tlog/{}", Bundle::file_name(number)))
     }
 
-    /// The leaves of a full bundle, or those after the last.
+    /// Returns the leaves of a full bundle, or of the partial bundle at the end of the log.
     fn part(&self, number: u64) -> io::Result<Vec<Bytes>> {
         match self.content.roots.get(number as usize) {
             Some(root) => self.bundles.verify(number, *root)?.leaves(),
@@ -295,12 +298,12 @@ impl HistoryReader {
         }
     }
 
-    /// What the log says about raw readings.
+    /// Iterates over the log's references to raw readings.
     fn mentions(&self) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
         self.mentions_in(0..u64::MAX)
     }
 
-    /// What some of its entries say about raw readings.
+    /// Iterates over the references to raw readings in a range of entries.
     pub fn mentions_in(&self, entries: Range<u64>) -> impl Iterator<Item = Result<Mention, HistoryError>> + '_ {
         let count = usize::try_from(entries.end.saturating_sub(entries.start)).unwrap_or(usize::MAX);
         self.leaves(entries.start).take(count).filter_map(|leaf| {
@@ -312,10 +315,11 @@ impl HistoryReader {
         })
     }
 
-    /// How many raw readings the log names that the port keeps, and which of them are not in the folder. Reads all bundles.
+    /// Counts the retained raw readings that the log references, and lists those missing from the directory. Reads all
+    /// bundles.
     ///
     /// # Errors
-    /// When a bundle is missing or damaged, or the readings cannot be looked up.
+    /// Fails if a bundle is missing or damaged, or the blob store cannot be read.
     pub fn readings(&self) -> Result<NamedReadings, HistoryError> {
         let blobs = self.blobs()?;
         let here = blobs.inventory()?;
@@ -345,10 +349,10 @@ impl HistoryReader {
         Ok(readings)
     }
 
-    /// Adds readings to the folder, each under its SHA-256, which comes with it.
+    /// Adds readings to the directory. Each must be paired with its SHA-256.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub fn add_readings(&self, readings: Vec<(Digest, Bytes)>) -> Result<(), HistoryError> {
         Ok(self.blobs()?.add(readings)?)
     }
@@ -363,44 +367,44 @@ impl HistoryReader {
         Ok(blobs)
     }
 
-    /// Checks every leaf of the log against the root that the ledger has. Reads all bundles.
+    /// Verifies every leaf against the ledger's Merkle root. Reads all bundles.
     ///
     /// # Errors
-    /// The first bundle that is missing or damaged, and what to do.
+    /// Fails at the first missing or damaged bundle. The error includes a remedy.
     pub fn verify(&self) -> Result<(), HistoryError> {
         for (number, root) in (0..).zip(&self.content.roots) {
             self.bundles.verify(number, *root)?;
         }
-        // The leaves after them were checked with the snapshot.
+        // The leaves after the last full bundle were verified when the snapshot was loaded.
         Ok(())
     }
 }
 
-/// The raw readings in a data directory that no node uses, or in a backup. Calls block.
+/// Offline access to the raw readings in a backup or an unused data directory. All methods block.
 #[derive(Debug, Clone)]
 pub struct StoredReadings(Blobs);
 
 impl StoredReadings {
-    /// Opens those of a directory.
+    /// Opens the blob store of a data directory or backup.
     ///
     /// # Errors
-    /// When it has none, or they cannot be read.
+    /// Fails if the blob store is missing or unreadable.
     pub fn open(disk: Arc<dyn Disk>, folder: &Path) -> io::Result<Self> {
         Blobs::open(disk, folder.join("blobs")).map(Self)
     }
 
-    /// Stores readings under their digests, in a directory that no node uses.
+    /// Stores readings under their digests. No node may be using the directory.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub fn add(&self, readings: Vec<(Digest, Bytes)>) -> io::Result<()> {
         self.0.add(readings)
     }
 
-    /// The readings with a digest, if they are there and whole.
+    /// Returns the readings stored under `digest`, or `None` if they are missing or damaged.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub fn get(&self, digest: Digest) -> io::Result<Option<Bytes>> {
         self.0.get(digest)
     }

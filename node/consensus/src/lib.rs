@@ -1,30 +1,32 @@
-//! The replicated core of Portcullis: every node that opens a [`Consensus`] holds the same ledger and the same decision log.
+//! Raft replication and storage for Portcullis. Every node that opens a [`Consensus`] holds the same ledger (the domain
+//! state) and the same decision log (the permanent record of events).
 //!
-//! Commands go in through [`Consensus::propose`] on any node, are ordered and made durable by Raft, applied to the pure ledger
-//! of the domain on each replica, and answered with the outcome of apply. The rest of the system reads views of the ledger,
-//! follows the decision log, and never sees Raft.
+//! Any node accepts commands through [`Consensus::propose`]. Raft orders and persists them, each replica applies them
+//! to its deterministic ledger, and the caller receives the outcome. Other crates read views of the ledger and follow
+//! the decision log without depending on Raft.
 //!
-//! Each group uses only those below it:
+//! Start reading at `consensus/mod.rs`, then follow a command through `proposals` and `state`. Each module depends only
+//! on those listed below it:
 //!
-//! | group | what |
+//! | module | purpose |
 //! |---|---|
-//! | `consensus` | the handle of a node: proposing, reading, following, members, status, and what other nodes ask of it |
-//! | `history` | decision log and snapshot in a folder, without a running node |
-//! | `settings` | what a node has to know to take part |
-//! | `readings` | raw readings: on which nodes, kept there, copied there |
-//! | `proposals` | the way of a command to the log: queue, batches, to the leader, tried again |
-//! | `index` | finding entries by inspection, container and time; sled |
-//! | `catch_up` | what a replica lacks, from other nodes: snapshots, bundles, blobs |
-//! | `network` | connections between the nodes, Raft's messages over them, who leads |
-//! | `state` | the replicated state machine: committed entries in, outcomes out, the ledger for everybody to read |
-//! | `errors` | what callers are told when something does not work |
-//! | `snapshots` | the ledger in files, to start from and to send |
-//! | `decision_log` | the leaves of everything that happened, in bundles and a Merkle tree; never purged |
-//! | `raft_log` | entries and votes, durable before anybody relies on them; purged behind snapshots |
-//! | `blobs` | raw readings by their digest |
-//! | `storage` | disk, data folder, threads that block |
+//! | `consensus` | the node handle: proposals, reads, membership, status and the gRPC services for peers |
+//! | `history` | offline access to a directory's decision log and snapshot |
+//! | `settings` | node configuration |
+//! | `readings` | placement and replication of raw readings |
+//! | `proposals` | the write path: queueing, batching, forwarding to the leader and retries |
+//! | `index` | sled-backed index of entries by inspection, container and time |
+//! | `catch_up` | transfer of missing snapshots, bundles and blobs |
+//! | `network` | peer connections, Raft transport and leader tracking |
+//! | `state` | the replicated state machine, which applies committed entries and publishes the ledger |
+//! | `errors` | public error types |
+//! | `snapshots` | snapshot files, for restarts and for lagging peers |
+//! | `decision_log` | all events as leaves of a Merkle tree, stored in bundle files; never purged |
+//! | `raft_log` | write-ahead log of Raft entries and votes; purged after snapshots |
+//! | `blobs` | content-addressed storage for raw readings |
+//! | `storage` | disk abstraction, data directory and blocking threads |
 //!
-//! Beside them, `simulated_storage` is a disk and an index store in memory to simulate a node with.
+//! In addition, `simulated_storage` provides an in-memory disk and index store for simulations.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 

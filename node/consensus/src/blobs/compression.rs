@@ -181,7 +181,7 @@ fn decode_deltas(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8])
     Some(())
 }
 
-/// The pictures in one source's readings of one pass; none if the source is not a scanner.
+/// Locates the images in one source's readings of one pass. The result is empty if the source is not a scanner.
 fn pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
     let from = &mut Reader::new(readings);
     let mut pictures: Vec<Picture> = Vec::new();

@@ -1,7 +1,7 @@
 //! Readings that are stored as a recipe, because they can be computed from other blobs.
 //!
-//! The recipe is stored, copied and deleted under the digest of the readings, and is opaque here. Its checksum detects damage. Only
-//! following the recipe shows that it yields those readings, so the code that does so must compare the digest.
+//! The recipe is stored, copied and deleted under the digest of the readings, and is opaque to this module. Its
+//! checksum only detects corruption: code that computes readings from a recipe must verify their digest.
 //!
 //! ```text
 //! u32 1   u32 length of the body   body: "\0PBLD"  32 bytes digest  recipe   u32 32   SHA-256 of the body
@@ -16,12 +16,12 @@ use portcullis_domain::reading::SignedReading;
 
 const MAGIC: &[u8] = b"\0PBLD";
 
-/// A blob that stands in for readings. Written from cluster version 6.
+/// A blob that holds a recipe instead of the readings themselves. Written from cluster version 6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DerivedReadings<'a> {
     /// SHA-256 of the readings.
     pub digest: Digest,
-    /// How to compute them.
+    /// Opaque instructions for computing the readings.
     pub recipe: &'a [u8],
 }
 
@@ -48,7 +48,7 @@ impl<'a> DerivedReadings<'a> {
     }
 }
 
-/// Returns the digest that a blob is stored under: its SHA-256, or that of the readings it stands in for.
+/// Returns a blob's storage key: its SHA-256 or, for a recipe, the SHA-256 of the derived readings.
 pub fn blob_key(blob: &[u8]) -> Digest {
     DerivedReadings::decode(blob).map_or_else(|| Digest::of(blob), |derived| derived.digest)
 }

@@ -1,19 +1,19 @@
-//! Raw readings and other large things, by their digest, on the node that got them.
+//! Node-local, content-addressed storage for raw readings and other large objects.
 //!
-//! Blobs are appended to packs, `blobs/<number>.pack`, and those that are put at the same time become durable with one sync:
-//! a file for each would cost several syncs of the disk that the Raft log needs. A pack that is full gets a table of where
-//! its blobs are. No pack is ever changed: after a failure and at each start a new one is begun.
+//! Blobs are appended to pack files, `blobs/<number>.pack`, and concurrent puts share one sync. A file per blob would
+//! cost several syncs each, on a disk shared with the Raft log. A full pack is sealed by writing a lookup table for it.
+//! Packs are never modified in place: a new pack is started after a write failure and after each restart.
 //!
-//! They are not in sled: sled can be lost and made again, a reading cannot. A blob that is not here is asked for elsewhere.
+//! Blobs are not stored in sled, which only holds data that can be rebuilt. Missing blobs are fetched from other nodes.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `mod` | the folder: putting together, getting, full packs |
-//! | `pack` | a file of blobs |
+//! | `mod` | batched writes, reads and sealing |
+//! | `pack` | pack file format |
 //! | `compression` | lossless compression of images |
-//! | `derived` | recipes that stand in for readings |
-//! | `table` | where the blobs of a full pack are |
-//! | `removing` | deleting some |
+//! | `derived` | recipes stored instead of readings |
+//! | `table` | lookup table of a sealed pack |
+//! | `deletion` | deleting blobs |
 //! | `scrub` | finding damaged blobs |
 
 mod compression;
@@ -41,12 +41,12 @@ use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, RandomAccess};
 use crate::storage::remedy::remedy;
 
-/// A pack that would become larger is full.
+/// A new pack is started when a blob would take the current one past this size.
 const PACK_BYTES: u64 = 64 << 20;
-/// Blobs are collected up to this size before they are written.
+/// The write buffer is flushed once it exceeds this size.
 const PIECE: usize = 1 << 20;
 
-/// The folder of blobs. Clones are the same.
+/// Handle to the blob store. Clones share the same state.
 #[derive(Debug, Clone)]
 pub(crate) struct Blobs(Arc<Inner>);
 
@@ -54,29 +54,29 @@ struct Inner {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     pack_bytes: u64,
-    /// New packs hold lossless compression of images.
+    /// Whether new packs store images with lossless compression.
     squeezes: AtomicBool,
     queue: Mutex<PutQueue>,
-    /// The pack that is written; none at the beginning and after a failure. Held while writing.
+    /// The pack being appended to; `None` at startup and after a failure. Locked for the duration of a write.
     writing: Mutex<Option<CurrentPack>>,
-    /// Number of the next pack.
     next: AtomicU64,
     /// All packs, the oldest first.
     packs: Mutex<Vec<Pack>>,
-    /// Held by whoever reads, so that no pack goes meanwhile.
+    /// Readers hold this lock shared, so that no pack is deleted during a read.
     removing: RwLock<()>,
-    /// Blobs that failed their check, each with its pack. They count as absent, so that they are copied again.
+    /// Pack number and digest of each blob that failed verification. These count as absent, so that they are replicated
+    /// again.
     damaged: Mutex<HashSet<(u64, Digest)>>,
 }
 
 #[derive(Default)]
 struct PutQueue {
     waiting: Vec<Put>,
-    /// Somebody takes what is in the queue.
+    /// Whether a task is draining the queue.
     served: bool,
 }
 
-/// Blobs to be kept, and who waits for it.
+/// A queued write and the channel for its result.
 struct Put {
     blobs: Vec<(Digest, Bytes)>,
     done: oneshot::Sender<Result<(), String>>,
@@ -91,14 +91,14 @@ struct CurrentPack {
 
 struct Pack {
     number: u64,
-    /// What it holds; none once that stands in its table.
+    /// The in-memory index; `None` once the pack is sealed.
     contents: Option<PackContents>,
 }
 
 struct PackContents {
     file: Arc<dyn RandomAccess>,
     extents: Extents,
-    /// Written by this process, so that what it holds is known to be durable.
+    /// If set, the pack's blobs are known to be durable.
     own: bool,
 }
 
@@ -110,7 +110,7 @@ impl std::fmt::Debug for Inner {
     }
 }
 
-/// Packs with a table, the newest first.
+/// Returns the numbers of the sealed packs, newest first.
 fn sealed(packs: &[Pack]) -> Vec<u64> {
     let sealed = packs.iter().rev().filter(|pack| pack.contents.is_none());
     sealed.map(|pack| pack.number).collect()
@@ -121,10 +121,10 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Blobs {
-    /// Opens the folder, which is there. Reads the packs that have no table. Blocks.
+    /// Opens the store in an existing directory and scans the unsealed packs. Blocks.
     ///
     /// # Errors
-    /// When the disk fails, or a pack was written by another version of the program.
+    /// Fails on an I/O error, or if a pack has a newer format than this binary supports.
     pub(crate) fn open(disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
         Self::with_packs_of(PACK_BYTES, disk, folder)
     }
@@ -146,13 +146,12 @@ impl Blobs {
         Ok(Blobs(Arc::new(inner)))
     }
 
-    /// From now on images take less room, in packs that a program of cluster version 1 cannot read.
+    /// Enables image compression. Binaries that only support cluster version 1 cannot read the resulting packs.
     pub(crate) fn squeeze(&self) {
         self.0.squeezes.store(true, Ordering::Relaxed);
     }
 
-    /// Keeps blobs durably. Those that other callers bring meanwhile go with the same sync. A blob must have the digest that
-    /// comes with it; putting it again changes nothing.
+    /// Stores blobs durably and idempotently. Concurrent calls share one sync. Each digest must match its blob.
     pub(crate) async fn put(
         &self,
         blocking: Blocking,
@@ -166,13 +165,13 @@ impl Blobs {
             !std::mem::replace(&mut queue.served, true)
         };
         if first {
-            // A task of its own: who waits may stop waiting.
+            // Write in a separate task, because the caller may be cancelled.
             tasks.spawn(self.clone().serve(blocking));
         }
-        kept.await.unwrap_or_else(|_| Err("the node stops".to_owned()))
+        kept.await.unwrap_or_else(|_| Err("the node is shutting down".to_owned()))
     }
 
-    /// Keeps blobs durably where nobody else does. Blocks.
+    /// Stores blobs durably without queueing, for use when there are no other writers. Blocks.
     pub(crate) fn add(&self, blobs: Vec<(Digest, Bytes)>) -> io::Result<()> {
         self.0.write(blobs.into_iter())
     }
@@ -192,37 +191,37 @@ impl Blobs {
             let written = blocking.run(move || inner.write(blobs.into_iter().flatten())).await;
             let written = written.map_err(|error| error.to_string());
             for done in waiting {
-                // Whoever waited may have gone.
+                // The caller may have been cancelled.
                 let _ = done.send(written.clone());
             }
         }
     }
 
-    /// `None` when it is not here, or not whole any more. Blocks.
+    /// Reads a blob. Returns `None` if it is missing or damaged. Blocks.
     pub(crate) fn get(&self, digest: Digest) -> io::Result<Option<Bytes>> {
         let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
         self.0.get(digest)
     }
 
-    /// Whether it is here, without reading it. Blocks.
+    /// Returns whether a blob is stored, without reading its content. Blocks.
     pub(crate) fn has(&self, digest: Digest) -> io::Result<bool> {
         let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
         self.0.has(digest)
     }
 
-    /// What is here now, for whoever looks thousands up: from then on a look-up needs no disk. Blocks.
+    /// Returns an in-memory snapshot of the stored digests, for bulk lookups without disk access. Blocks.
     pub(crate) fn inventory(&self) -> io::Result<Inventory> {
         let _stay = self.0.removing.read().unwrap_or_else(PoisonError::into_inner);
         self.0.inventory()
     }
 
-    /// Deletes blobs, and says how many were here. What comes meanwhile waits. Blocks.
+    /// Deletes blobs and returns how many were present. Delays concurrent writes. Blocks.
     pub(crate) fn remove(&self, gone: &HashSet<Digest>) -> io::Result<u64> {
         self.0.remove(gone)
     }
 }
 
-/// The blobs that were here at one moment, by the first half of their digests: 16 bytes of memory for each.
+/// A snapshot of the stored blobs, as a sorted list of 16-byte digest prefixes.
 #[derive(Debug)]
 pub(crate) struct Inventory(Vec<[u8; 16]>);
 
@@ -251,15 +250,15 @@ impl Inner {
         io::Error::new(error.kind(), text)
     }
 
-    /// Finds the packs. None of them is written to again: after a failed sync and a restart the system may show what is not
-    /// on the disk, and there is no telling.
+    /// Loads the existing packs. They are never appended to again: after a failed sync and a restart, the page cache
+    /// may hold data that never reached the disk, and this cannot be detected.
     fn load(&self) -> io::Result<()> {
         let names = self.disk.list(&self.folder);
         let names = names.map_err(|error| Self::failed("list", &self.folder, &error))?;
         let tables = names.iter().filter_map(|name| table::number_of(name));
         let mut numbers: Vec<u64> = names.iter().filter_map(|name| pack::number_of(name)).collect();
         numbers.sort_unstable();
-        // A table without its pack must not be taken for that of another.
+        // Skip the numbers of orphaned tables, so that a new pack is never paired with a stale table.
         let next = numbers.iter().copied().chain(tables).max().map_or(0, |last| last + 1);
         self.next.store(next, Ordering::Relaxed);
         for number in numbers {
@@ -272,7 +271,7 @@ impl Inner {
         Ok(())
     }
 
-    /// What a pack holds.
+    /// Builds a pack's in-memory index by reading the whole file.
     fn scan(&self, number: u64) -> io::Result<PackContents> {
         let path = self.path(&pack::file_name(number));
         let failed = |error: io::Error| Self::failed("read", &path, &error);
@@ -293,8 +292,8 @@ impl Inner {
         })
     }
 
-    /// Appends blobs durably, unless this process did so lately. After an error nothing more goes to that pack: what of it is
-    /// on the disk is not known.
+    /// Appends blobs durably, skipping those that this process already wrote to an unsealed pack. An error abandons the
+    /// current pack, because its state on disk is unknown.
     fn write(&self, blobs: impl Iterator<Item = (Digest, Bytes)>) -> io::Result<()> {
         let mut writing = locked(&self.writing);
         let begun = self.current(&mut writing)?;
@@ -309,7 +308,7 @@ impl Inner {
         Ok(())
     }
 
-    /// The pack that is written, taken out of its place; a new one where there is none, or it has another format than new ones.
+    /// Takes the current pack out of `slot`. Starts a new pack if the slot is empty or the format has changed.
     fn current(&self, writing: &mut Option<CurrentPack>) -> io::Result<CurrentPack> {
         match writing.take() {
             Some(pack) if pack.format == self.format() => Ok(pack),
@@ -349,7 +348,7 @@ impl Inner {
         Ok(pack)
     }
 
-    /// Removes packs of this process that hold nothing: a disk that is full must not fill up with what could not be written.
+    /// Removes empty packs that this process created, so that failed writes do not pile up on a full disk.
     fn give_up_empty(&self) {
         locked(&self.packs).retain(|pack| {
             let empty = pack
@@ -357,21 +356,21 @@ impl Inner {
                 .as_ref()
                 .is_some_and(|contents| contents.own && contents.extents.is_empty());
             if empty {
-                // What cannot be removed is not looked at any more.
+                // Best effort: a leftover file is ignored.
                 let _ = self.disk.remove(&self.path(&pack::file_name(pack.number)));
             }
             !empty
         });
     }
 
-    /// Has this process made it durable, in a pack without a table?
+    /// Returns whether this process has written and synced the blob to a pack that is still unsealed.
     fn holds(&self, digest: Digest) -> bool {
         let packs = locked(&self.packs);
         let mut contents = packs.iter().filter_map(|pack| pack.contents.as_ref());
         contents.any(|contents| contents.own && contents.extents.contains_key(&digest))
     }
 
-    /// Begins a pack. Those before it are full or have failed, and get their tables.
+    /// Starts a new pack, after sealing the earlier ones, which are full or abandoned.
     fn begin(&self) -> io::Result<CurrentPack> {
         self.seal();
         let number = self.next.fetch_add(1, Ordering::Relaxed);
@@ -384,9 +383,9 @@ impl Inner {
             Ok(file)
         });
         let file = begun.map_err(|error| {
-            // What cannot be removed is not looked at any more.
+            // Best effort: a leftover file is ignored.
             let _ = self.disk.remove(&path);
-            Self::failed("begin", &path, &error)
+            Self::failed("create", &path, &error)
         })?;
         locked(&self.packs).push(Pack {
             number,
@@ -413,7 +412,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Makes durable what was appended; from here on it can be found.
+    /// Flushes and syncs the pack, then makes the new blobs visible to readers.
     fn keep(&self, pack: &mut CurrentPack, piece: &mut Vec<u8>, fresh: Extents) -> io::Result<()> {
         self.append(pack, piece)?;
         let synced = pack.file.sync_data();
@@ -427,7 +426,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Gives tables to all packs. Where that fails their places stay in memory.
+    /// Writes a table for each unsealed pack. If a write fails, that pack's index stays in memory.
     fn seal(&self) {
         let tables: Vec<(u64, Vec<u8>)> = locked(&self.packs)
             .iter()
@@ -466,13 +465,13 @@ impl Inner {
                 }
             }
         }
-        // A disk that cannot read one pack may still read another.
+        // After a read error, another pack may still have a readable copy.
         let mut failure = None;
         for (number, file, extent) in candidates {
             let read = file.read_at(extent.offset.into(), extent.length as usize);
             match self.whole(number, extent, digest, read) {
                 Ok(Some(content)) => return Ok(Some(content)),
-                // So that a copy is kept when one comes.
+                // Unindex the damaged blob, so that a replacement is not skipped as a duplicate.
                 Ok(None) => self.forget(number, digest, extent),
                 Err(error) => failure = failure.or(Some(error)),
             }
@@ -520,7 +519,7 @@ impl Inner {
             (halves, sealed(&packs))
         };
         for number in sealed {
-            // A table that is damaged is made again when something is looked up in it.
+            // Skip a damaged table: the next lookup rebuilds it.
             if let Ok(extents) = table::extents(&*self.disk, &self.path(&table::file_name(number)), number) {
                 halves.extend(
                     extents
@@ -544,7 +543,8 @@ impl Inner {
         }
     }
 
-    /// What was read from a pack, if it is the blob.
+    /// Decodes the result of a read and verifies its digest. A corrupt or missing blob is marked as damaged and yields
+    /// `None`.
     fn whole(
         &self,
         number: u64,
@@ -556,7 +556,7 @@ impl Inner {
         let why = match read.map(|stored| compression::open(stored, digest)) {
             Ok(Some(content)) => return Ok(Some(content)),
             Ok(None) => "damaged",
-            Err(error) if error.kind() == io::ErrorKind::NotFound => "gone with its pack",
+            Err(error) if error.kind() == io::ErrorKind::NotFound => "missing along with its pack",
             Err(error) => return Err(Self::failed("read", &path, &error)),
         };
         if !locked(&self.damaged).insert((number, digest)) {
@@ -571,7 +571,7 @@ impl Inner {
         Ok(None)
     }
 
-    /// Where a blob is in a pack with a table. A table that is lost or damaged is made again.
+    /// Locates a blob in a sealed pack. Rebuilds the pack's table if it is missing or damaged.
     fn look_up(&self, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
         use io::ErrorKind::{InvalidData, NotFound};
         let path = self.path(&table::file_name(number));

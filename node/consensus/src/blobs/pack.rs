@@ -1,11 +1,11 @@
-//! A pack: blobs one after the other in a file that only grows.
+//! The pack format: an append-only file of blobs.
 //!
 //! ```text
 //! "PBLP"  u8 format  u64 number
 //! any number of   u32 length   32 bytes SHA-256 of the content   u32 CRC-32 (IEEE) of both   content
 //! ```
-//! Integers are big-endian. In format 2 a content may be squeezed (`compression.rs`), and `length` is that of what is stored. The
-//! CRC tells the beginning of a blob from any other bytes, so that damage costs the blobs that it is in and no others.
+//! Integers are big-endian. In format 2 the content may be compressed (see `compression.rs`), and `length` is the
+//! stored length. The CRC identifies record boundaries, so corruption only loses the blobs that it overlaps.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,28 +18,26 @@ use super::compression;
 use crate::storage::disk::{Disk, RandomAccess};
 use crate::storage::encoding::invalid;
 
-/// The largest blob, bytes.
+/// Maximum size of a blob, in bytes.
 pub const BLOB_BYTES: usize = 32 << 20;
-/// What stands at the beginning of a pack, bytes.
 pub(super) const HEAD: usize = MAGIC.len() + 1 + 8;
 const MAGIC: &[u8; 4] = b"PBLP";
 
-/// How contents are stored.
+/// The encoding of the blobs in a pack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Format {
-    /// As they are.
+    /// Uncompressed.
     Plain = 1,
-    /// In less room, where that is possible.
+    /// Each blob is compressed if that saves space.
     Squeezed = 2,
 }
 
-/// What stands before each blob, bytes.
 const RECORD: usize = 4 + 32 + 4;
-/// So much of a damaged pack is looked through at once, bytes.
+/// Read size when searching a damaged pack for the next record.
 const WINDOW: usize = 1 << 20;
 
-/// Where the content of a blob is within its pack.
+/// The location of a blob's content within its pack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Extent {
     pub(super) offset: u32,
@@ -48,17 +46,15 @@ pub(super) struct Extent {
 
 pub(super) type Extents = HashMap<Digest, Extent>;
 
-/// Name of the file.
 pub(super) fn file_name(number: u64) -> String {
     format!("{number:020}.pack")
 }
 
-/// Number from the name of a file.
+/// Parses the pack number from a file name.
 pub(super) fn number_of(name: &str) -> Option<u64> {
     name.strip_suffix(".pack")?.parse().ok()
 }
 
-/// The beginning of a pack.
 pub(super) fn head(number: u64, format: Format) -> Vec<u8> {
     let mut head = MAGIC.to_vec();
     head.put_u8(format as u8);
@@ -66,12 +62,13 @@ pub(super) fn head(number: u64, format: Format) -> Vec<u8> {
     head
 }
 
-/// Bytes that a blob takes in a pack.
+/// Returns the size of a blob's record, including its header.
 pub(super) fn record_bytes(content: &[u8]) -> u64 {
     (RECORD + content.len()) as u64
 }
 
-/// Appends a blob, as it is stored, to what is to be written at `at`, and says where its content will be.
+/// Appends a record to `out`, a buffer that will be written at `file_offset`, and returns the content's location.
+/// `content` must already be in its stored form.
 pub(super) fn put(out: &mut Vec<u8>, at: u64, digest: Digest, content: &[u8]) -> io::Result<Extent> {
     let too_large = |_| invalid("a blob or a pack is larger than 4 GiB");
     let length = u32::try_from(content.len()).map_err(too_large)?;
@@ -85,20 +82,20 @@ pub(super) fn put(out: &mut Vec<u8>, at: u64, digest: Digest, content: &[u8]) ->
     Ok(Extent { offset, length })
 }
 
-/// What a pack holds.
+/// The intact blobs and any damage found in a pack.
 #[derive(Debug, Default)]
 pub(super) struct Scanned {
     pub(super) extents: Extents,
-    /// Length of the file.
+    /// File length in bytes.
     pub(super) length: u64,
-    /// First byte that is not part of a whole blob.
+    /// Offset of the first byte that is not part of a valid header or record.
     pub(super) odd_at: Option<u64>,
 }
 
-/// Reads a whole pack. What is not whole is left out, and what comes after it is looked for.
+/// Indexes a pack by reading all of it. Skips damaged records and resumes at the next intact one.
 ///
 /// # Errors
-/// When the file cannot be opened, or another version of the program wrote it.
+/// Fails if the file cannot be opened or has a newer format than this binary supports.
 pub(super) fn scan(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Scanned> {
     let file = disk.open_to_read(path)?;
     let mut scanned = Scanned {
@@ -126,7 +123,7 @@ pub(super) fn scan(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Scan
                 scanned.extents.insert(digest, extent);
                 at = end;
             }
-            // A disk that cannot read a part of the file may still read the next.
+            // After a read error, later parts of the file may still be readable.
             Ok(None) | Err(_) => {
                 scanned.odd_at.get_or_insert(at);
                 match next_blob(&*file, at + 1, scanned.length) {
@@ -139,7 +136,7 @@ pub(super) fn scan(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Scan
     Ok(scanned)
 }
 
-/// The whole blob that begins here, if one does: its digest, its place, and where the next may begin.
+/// Returns the digest, extent and end offset of the intact blob whose record starts at `start`, if any.
 fn blob_at(file: &dyn RandomAccess, at: u64, length: u64) -> io::Result<Option<(Digest, Extent, u64)>> {
     let Some((digest, size)) = record(&file.read_at(at, RECORD)?) else {
         return Ok(None);
@@ -155,13 +152,13 @@ fn blob_at(file: &dyn RandomAccess, at: u64, length: u64) -> io::Result<Option<(
     Ok(Some((digest, Extent { offset, length: size }, end)))
 }
 
-/// Where the next whole blob begins, from `from` on.
+/// Returns the offset of the first intact record at or after `from`.
 fn next_blob(file: &dyn RandomAccess, from: u64, length: u64) -> Option<u64> {
     let mut begin = from;
     while begin + (RECORD as u64) < length {
         if let Ok(window) = file.read_at(begin, WINDOW + RECORD) {
             for (offset, bytes) in (0_u64..).zip(window.windows(RECORD)) {
-                // The length rules nearly all places out, before a checksum is made.
+                // A cheap length check rules out most offsets before the checksum is computed.
                 let plausible = bytes[0] <= (BLOB_BYTES >> 24) as u8;
                 if plausible && record(bytes).is_some() && matches!(blob_at(file, begin + offset, length), Ok(Some(_)))
                 {
@@ -174,7 +171,7 @@ fn next_blob(file: &dyn RandomAccess, from: u64, length: u64) -> Option<u64> {
     None
 }
 
-/// Digest and length of the content that follows, unless this is not the beginning of a blob.
+/// Parses the digest and content length from a record header. Returns `None` if the header is invalid.
 fn record(mut bytes: &[u8]) -> Option<(Digest, u32)> {
     let check = crc32fast::hash(bytes.get(..RECORD - 4)?);
     let length = bytes.get_u32();

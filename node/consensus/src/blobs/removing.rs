@@ -1,4 +1,5 @@
-//! Deleting blobs. Packs never change, so what stays of one moves to the pack that is written, and then the file goes.
+//! Blob deletion. Packs are append-only, so the surviving blobs are copied to the current pack and the old file is
+//! removed.
 
 use std::collections::HashSet;
 use std::io;
@@ -11,9 +12,11 @@ use super::pack::Extents;
 use super::{Inner, locked, pack, table};
 
 impl Inner {
-    /// Deletes blobs, and says how many were here. Those that stay are durable elsewhere before their pack goes: whatever is
-    /// interrupted loses none, and is made up for by deleting again. A pack of which nothing stays goes without any writing, so
-    /// that a full disk can be freed. One that fails does not hold the others up.
+    /// Deletes blobs and returns how many were present.
+    ///
+    /// Surviving blobs are durable in another pack before their old pack is removed, so an interrupted call loses
+    /// nothing and can be retried. A pack without survivors is removed without any writes, so that a full disk can be
+    /// freed. An error in one pack does not stop the others from being processed.
     pub(super) fn remove(&self, gone: &HashSet<Digest>) -> io::Result<u64> {
         let numbers: Vec<u64> = locked(&self.packs).iter().map(|pack| pack.number).collect();
         let (mut removed, mut failure) = (0, None);
@@ -30,7 +33,7 @@ impl Inner {
         failure.map_or(Ok(removed), Err)
     }
 
-    /// New blobs wait only while one pack is moved.
+    /// Deletes blobs from one pack. The write lock is taken per pack, to limit how long new writes wait.
     fn remove_from(&self, number: u64, gone: &HashSet<Digest>) -> io::Result<u64> {
         let goes = |digest: &Digest| gone.contains(digest);
         if !self.extents(number)?.keys().any(goes) {
@@ -40,21 +43,21 @@ impl Inner {
         if writing.as_ref().is_some_and(|current| current.number == number) {
             *writing = None;
         }
-        // It may have grown until just now.
+        // Read the index again: the pack may have grown before the lock was taken.
         let extents = self.extents(number)?;
         let going = extents.keys().filter(|digest| goes(digest)).count() as u64;
         let path = self.path(&pack::file_name(number));
         let mut staying: Vec<(Digest, Bytes)> = Vec::new();
         for (digest, extent) in extents.into_iter().filter(|(digest, _)| !goes(digest)) {
             let read = self.disk.read_at(&path, extent.offset.into(), extent.length as usize);
-            // What is damaged is not here already.
+            // Damaged blobs already count as absent, so they are dropped.
             staying.extend(
                 self.whole(number, extent, digest, read)?
                     .map(|content| (digest, content)),
             );
         }
         if !staying.is_empty() {
-            // What is written again must not be left out because it is here.
+            // Clear the flag, or `write_to` would skip the survivors as duplicates.
             let mut packs = locked(&self.packs);
             let this = packs.iter_mut().find(|pack| pack.number == number);
             if let Some(contents) = this.and_then(|pack| pack.contents.as_mut()) {
@@ -69,12 +72,12 @@ impl Inner {
         let removed = self.disk.remove(&path);
         removed.map_err(|error| Self::failed("remove", &path, &error))?;
         locked(&self.packs).retain(|pack| pack.number != number);
-        // A table without its pack is not looked at any more.
+        // Best effort: an orphaned table is ignored.
         let _ = self.disk.remove(&self.path(&table::file_name(number)));
         Ok(going)
     }
 
-    /// Where the blobs of a pack are.
+    /// Returns the locations of all blobs in a pack.
     pub(super) fn extents(&self, number: u64) -> io::Result<Extents> {
         let packs = locked(&self.packs);
         let known = packs.iter().find(|pack| pack.number == number);

@@ -8,12 +8,12 @@ use portcullis_domain::id::Digest;
 use super::{Blobs, Inner, locked, pack};
 
 impl Blobs {
-    /// The numbers of all packs.
+    /// Returns the numbers of all packs.
     pub(crate) fn pack_numbers(&self) -> Vec<u64> {
         locked(&self.0.packs).iter().map(|pack| pack.number).collect()
     }
 
-    /// How many damaged blobs reads and scrubs have met.
+    /// Returns the number of damaged blobs detected by reads and scrubs.
     pub(crate) fn damaged_count(&self) -> usize {
         locked(&self.0.damaged).len()
     }
@@ -22,7 +22,7 @@ impl Blobs {
     pub(crate) fn scrub(&self, number: u64) -> io::Result<()> {
         let inner = &*self.0;
         let path = inner.path(&pack::file_name(number));
-        // Retention may remove the pack between two blobs.
+        // Retention may delete the pack during the scrub, so check again for each blob.
         let kept = || {
             let stay = inner.removing.read().unwrap_or_else(PoisonError::into_inner);
             locked(&inner.packs)

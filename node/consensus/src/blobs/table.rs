@@ -1,12 +1,13 @@
-//! The table of a pack that does not grow any more: where each of its blobs is. It can be made again from the pack.
+//! The lookup table of a sealed pack, which maps digests to extents. It can be rebuilt from the pack.
 //!
 //! ```text
 //! "PBLT"  u8 format 1  u64 number of the pack
-//! 256 x (u32 entries up to and with this first byte of the digest, u32 CRC-32 (IEEE) of those with it)
-//! u32 CRC-32 of all before
-//! entries by digest: 32 bytes digest, u32 offset, u32 length
+//! 256 x (u32 cumulative entry count, u32 CRC-32 (IEEE) of the bucket), one bucket per first digest byte
+//! u32 CRC-32 of the preceding bytes
+//! entries sorted by digest: 32 bytes digest, u32 offset, u32 length
 //! ```
-//! Integers are big-endian. Looking one up takes two reads of some thousand bytes, whatever the size of the pack, and no memory.
+//! Integers are big-endian. A lookup takes two reads of a few kilobytes, regardless of pack size, and needs no
+//! in-memory index.
 
 use std::io;
 use std::path::Path;
@@ -21,22 +22,21 @@ use crate::storage::encoding::{invalid, short};
 const MAGIC: &[u8; 4] = b"PBLT";
 const FORMAT: u8 = 1;
 const FIXED: usize = MAGIC.len() + 1 + 8;
-/// Groups of entries, by the first byte of the digest.
+/// Entries are bucketed by the first byte of their digest.
 const GROUPS: usize = 256;
 const HEAD: usize = FIXED + GROUPS * 8 + 4;
 const ENTRY: usize = 32 + 4 + 4;
 
-/// Name of the file.
 pub(super) fn file_name(number: u64) -> String {
     format!("{number:020}.table")
 }
 
-/// Number from the name of a file.
+/// Parses the pack number from a table's file name.
 pub(super) fn number_of(name: &str) -> Option<u64> {
     name.strip_suffix(".table")?.parse().ok()
 }
 
-/// The file.
+/// Encodes the table file of pack `number`.
 pub(super) fn encode(number: u64, extents: &Extents) -> Vec<u8> {
     let mut sorted: Vec<(&Digest, &Extent)> = extents.iter().collect();
     sorted.sort_unstable_by_key(|(digest, _)| digest.0);
@@ -63,7 +63,7 @@ pub(super) fn encode(number: u64, extents: &Extents) -> Vec<u8> {
     file
 }
 
-/// The whole head of a table, without its checksum.
+/// Reads and validates a table's header, and returns it without the checksum.
 fn head(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
     let mut head = disk.read_at(path, 0, HEAD)?;
     if head.len() != HEAD {
@@ -84,10 +84,10 @@ fn head(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Vec<u8>> {
     Ok(head)
 }
 
-/// Where all blobs of the pack are.
+/// Reads the locations of all blobs in the pack.
 ///
 /// # Errors
-/// As [`find`].
+/// Same as [`find`].
 pub(super) fn extents(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<Extents> {
     let head = head(disk, path, number)?;
     let mut ends = &head[FIXED..];
@@ -110,10 +110,10 @@ pub(super) fn extents(disk: &dyn Disk, path: &Path, number: u64) -> io::Result<E
     Ok(entries[..begin].chunks_exact(ENTRY).filter_map(place).collect())
 }
 
-/// Looks a blob up.
+/// Looks up a blob's location.
 ///
 /// # Errors
-/// `InvalidData` when the table is damaged, else what the disk says.
+/// Fails with `InvalidData` if the table is damaged, or with the underlying I/O error.
 pub(super) fn find(disk: &dyn Disk, path: &Path, number: u64, digest: Digest) -> io::Result<Option<Extent>> {
     let fixed = head(disk, path, number)?;
     let group = usize::from(digest.0[0]);

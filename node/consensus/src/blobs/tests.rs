@@ -11,7 +11,7 @@ fn on(disk: &ModelDisk) -> Blobs {
     Blobs::with_packs_of(4000, Arc::new(disk.process()), FOLDER.into()).unwrap()
 }
 
-/// A blob that no other number gives.
+/// Returns a distinct blob for each `number`.
 fn blob(number: u64) -> (Digest, Bytes) {
     let content: Bytes = number.to_be_bytes().repeat(1 + number as usize % 40).into();
     (Digest::of(&content), content)
@@ -146,7 +146,7 @@ async fn damage_costs_the_blobs_that_it_is_in_and_no_others() {
     put(&on(&disk), 0..12).await.unwrap();
     let path = Path::new(FOLDER).join(pack::file_name(0));
     let whole = disk.read(&path).unwrap();
-    // The head of the file, and the heads of the first and the second blob.
+    // Corrupt the file header, then the record headers of the first and second blobs.
     let second = pack::HEAD + pack::record_bytes(&blob(0).1) as usize;
     for (at, lost) in [
         (2, 0..0),
@@ -267,7 +267,7 @@ proptest! {
         let mut next = 0;
         let mut kept = Vec::new();
         for (count, seed, crash) in rounds {
-            // A blob that a crash may have torn is put again: it must not pass for one that is there.
+            // Sometimes put the earlier blobs again: a blob torn by a crash must not be skipped as a duplicate.
             let from = if seed % 4 == 0 { 0 } else { next };
             let fails = crash && seed % 2 == 0;
             if fails {

@@ -1,4 +1,4 @@
-//! Reading any part of the decision log: what this replica lacks is fetched first.
+//! Reads any range of the decision log, fetching missing bundles from peers first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,19 +10,19 @@ use crate::errors::ReadError;
 /// How long a read waits for a bundle while no data arrives.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Up to `max` entries from number `from` on: see [`Consensus::entries`](crate::Consensus::entries).
+/// Reads up to `max` entries starting at `from`. See [`Consensus::entries`](crate::Consensus::entries).
 pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Result<Leaves, ReadError> {
     let replica = &fetcher.replica;
     loop {
         let decision_log = Arc::clone(&replica.decision_log);
-        // In memory most of the time; then there is no need for another thread.
+        // Most reads are served from memory and need no blocking thread.
         let found = if decision_log.in_memory(from) {
             decision_log.read(from, max)
         } else {
             replica.blocking.run(move || decision_log.read(from, max)).await
         };
         let found = found.map_err(|error| {
-            // Whoever asked for an entry cannot mend the file.
+            // Log the error for the operator, because the client cannot repair the file.
             tracing::error!(%error, "the decision log cannot be read");
             ReadError::Storage(error.to_string())
         });

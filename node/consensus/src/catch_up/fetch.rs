@@ -1,7 +1,7 @@
-//! Getting from other nodes what this replica lacks: bundles after a snapshot, blobs it never saw.
+//! Fetches missing data from peers: bundles after a snapshot install, and blobs that this replica never received.
 //!
-//! Nothing is believed: a bundle must have the root that this replica knows from its own ledger, a blob its digest. Bundles
-//! come in a stream; while some are on their way the ones before them are checked and made durable, a few at a time.
+//! All data is verified: a bundle against the Merkle root known from the local ledger, and a blob against its digest.
+//! Bundle downloads are pipelined: one batch is verified and synced while the next is received.
 
 use std::io;
 use std::ops::Range;
@@ -25,23 +25,23 @@ use crate::network::peers::{Peers, TrafficClass};
 use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 
-/// How long one node may be silent.
+/// How long to wait for a peer that sends no data.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// After no node had the missing bundles.
+/// Used when no peer could supply the missing bundles.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
-/// One call asks for as many bundles as arrive in this time, up to `RANGE`. Readers get their turn between calls.
+/// Requests are sized to take about this long, up to `MAX_BUNDLES_PER_CALL`. Readers can fetch their bundles between
+/// calls.
 const CALL_DURATION: Duration = Duration::from_secs(1);
 const RANGE: u64 = 1024;
-/// What is made durable together: so many bundles or so many bytes.
+/// A batch is written and synced once it has this many bundles, or reaches `BATCH_BYTES`.
 const BATCH: usize = 8;
 const BATCH_BYTES: usize = 16 << 20;
-/// The largest blob that is accepted, bytes.
 const BLOB_LIMIT: usize = 64 << 20;
 
-/// Bundles on their way to the disk: number and file of each.
+/// Received bundles waiting to be written, as pairs of bundle number and file content.
 type Batch = Vec<(u64, Bytes)>;
 
-/// Asks the other nodes.
+/// Downloads bundles and blobs from peers.
 #[derive(Clone)]
 pub(crate) struct Fetcher {
     pub(crate) peers: Peers,
@@ -53,13 +53,13 @@ pub(crate) struct Fetcher {
 }
 
 impl Fetcher {
-    /// Fetches what is missing until stopped.
+    /// Fetches missing bundles until `stop` is cancelled.
     pub(crate) async fn run(self, stop: CancellationToken) -> io::Result<()> {
         let mut changes = self.replica.changes.subscribe();
         loop {
             let work = async {
                 self.fetch_all().await;
-                // Only a snapshot opens a gap, and it changes the size.
+                // Only a snapshot install can create a gap, and it also changes the log size.
                 let _ = changes.changed().await;
             };
             tokio::select! {
@@ -98,10 +98,10 @@ impl Fetcher {
         }
     }
 
-    /// Gets bundles in a row from the first node that has any of them, checks them and keeps them. Ok when at least one was
-    /// kept, or the first has arrived meanwhile.
+    /// Downloads, verifies and stores consecutive bundles from the first peer that supplies any. Succeeds if at least
+    /// one bundle was stored, or if the first requested bundle is already present.
     pub(crate) async fn bundles(&self, wanted: Range<u64>) -> Result<Kept, String> {
-        // Goes on without the lock if its holder has stalled, such as a stream that its client does not read.
+        // Proceed without the lock if its holder has stalled, such as a stream whose client has stopped reading.
         let _download = self
             .bundle_activity
             .timeout(PATIENCE, self.bundle_download.lock())
@@ -144,14 +144,14 @@ impl Fetcher {
         };
         let (batches, arrived) = mpsc::channel(1);
         let mut kept = Kept::default();
-        // Receiving ends when keeping fails, because nobody takes the batches any more.
+        // If storing fails, the channel closes, which also ends the download.
         let receiving = receive(pieces, activity, wanted, batches);
         let (received, stored) = tokio::join!(receiving, self.keep(arrived, &mut kept));
         kept.elapsed = start.elapsed();
         (kept, stored.and(received))
     }
 
-    /// Checks bundles and makes them durable.
+    /// Verifies received bundles and stores them durably.
     async fn keep(&self, mut arrived: mpsc::Receiver<Batch>, kept: &mut Kept) -> Result<(), String> {
         while let Some(batch) = arrived.recv().await {
             let replica = Arc::clone(&self.replica);
@@ -168,7 +168,7 @@ impl Fetcher {
                     match Bundle::checked(number, root, file) {
                         Ok(bundle) => checked.push(bundle),
                         Err(error) => {
-                            bad = Some(format!("its bundle {number} is not the one in the log: {error}"));
+                            bad = Some(format!("its bundle {number} does not match the log: {error}"));
                             break;
                         }
                     }
@@ -192,7 +192,7 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Gets one blob and checks it. Downloads that may queue behind each other share their `activity`.
+    /// Downloads and verifies one blob. Downloads that may queue behind each other must share `activity`.
     pub(crate) async fn blob(&self, digest: Digest, activity: &Activity) -> Result<Bytes, NoBlob> {
         let (mut said, mut lack) = (Vec::new(), 0);
         for (node, member) in self.others() {
@@ -232,10 +232,10 @@ impl Fetcher {
             .filter(|(id, _)| *id != self.peers.node())
             .map(|(id, member)| (id, self.peers.current(id, member.address)))
             .collect();
-        // Not all nodes to the same one.
+        // Start at a different peer on each node, to spread the load.
         let turn = (self.peers.node() as usize) % others.len().max(1);
         others.rotate_left(turn);
-        // A standby is far away, and may be slow or down.
+        // Try standbys last: they are remote, and may be slow or down.
         self.replica
             .ledger
             .read(|ledger| others.sort_by_key(|(node, _)| ledger.is_standby(NodeId(*node))));
@@ -243,19 +243,19 @@ impl Fetcher {
     }
 }
 
-/// Why a blob could not be had.
+/// Why a blob could not be fetched.
 #[derive(Debug)]
 pub(crate) enum NoBlob {
-    /// Every other member says that it does not have it.
+    /// Every peer reported that it does not have the blob.
     Nowhere,
-    /// Nobody gave it, and somebody may have it who did not answer or could not read it.
+    /// No peer supplied the blob, but at least one that may have it did not respond or failed to read it.
     Unanswered(String),
 }
 
-/// What came of a call for bundles.
+/// Statistics of one bundle download.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Kept {
-    /// Bundles that are durable here now.
+    /// Number of bundles stored durably.
     pub(crate) bundles: u64,
     bytes: u64,
     elapsed: Duration,
@@ -269,7 +269,7 @@ impl Kept {
     }
 }
 
-/// Puts the pieces of files together and hands on whole files.
+/// Reassembles bundle files from the stream and sends them to `batches`.
 async fn receive(
     mut pieces: Streaming<pb::BundlePiece>,
     activity: &Activity,
@@ -314,7 +314,7 @@ async fn receive(
             }
         }
     };
-    // What is whole is kept, however it ended.
+    // Store the complete bundles even if the stream failed.
     if !batch.is_empty() {
         let _ = batches.send(batch).await;
     }

@@ -1,11 +1,11 @@
-//! Catching up: how a replica gets from others what it lacks, and gives them what they lack.
+//! Transfers snapshots, bundles and blobs to replicas that are missing them.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `fetch` | asking others for bundles of the decision log and for blobs |
-//! | `entries` | reading any part of the decision log, fetched if it is not here |
-//! | `receive_snapshot` | a snapshot that the leader sends |
-//! | `send_bundles` | bundles that another node asks for |
+//! | `fetch` | downloads decision log bundles and blobs from peers |
+//! | `entries` | reads the decision log, fetching missing bundles on demand |
+//! | `receive_snapshot` | receives and installs the leader's snapshot |
+//! | `send_bundles` | streams bundles to a peer |
 
 pub(crate) mod entries;
 pub(crate) mod fetch;

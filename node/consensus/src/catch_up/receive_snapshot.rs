@@ -1,4 +1,4 @@
-//! Receiving a snapshot that the leader sends, and installing it.
+//! Receives a snapshot from the leader and installs it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,14 +19,13 @@ use crate::state::replica::Replica;
 use crate::state::state_machine::Raft;
 use crate::storage::disk::Disk;
 
-/// The longest silence of the sender.
+/// How long to wait for an unresponsive sender.
 const SILENCE: Duration = Duration::from_secs(15);
-/// How often the receiver of a snapshot says how far it is.
+/// How often progress is reported to the sender.
 const PROGRESS: Duration = Duration::from_secs(1);
-/// The largest snapshot that is accepted, bytes.
 const SNAPSHOT_BYTES: u64 = 8 << 30;
 
-/// The file of a snapshot that is being received. Removed when nobody uses it any more, also when the caller hangs up.
+/// Removes the temporary file of an incoming snapshot on drop, including when the sender disconnects.
 struct Incoming {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -44,7 +43,7 @@ impl Drop for Incoming {
     }
 }
 
-/// Receives and installs a snapshot. The sender may take as long as it likes, as long as something comes.
+/// Receives and installs a snapshot. There is an idle timeout, but no overall deadline.
 pub(crate) async fn receive_snapshot(
     raft: Raft,
     replica: Arc<Replica>,
@@ -64,7 +63,7 @@ pub(crate) async fn receive_snapshot(
             result = &mut work => break result,
             _ = tick.tick() => {
                 let progress_now = Progress::Received(received.load(Ordering::Relaxed));
-                // A sender that does not read yet gets the next one.
+                // Drop the report if the channel is full. The next report supersedes it.
                 let _ = progress.try_send(Ok(pb::SnapshotProgress { progress: Some(progress_now) }));
             }
             () = progress.closed() => return,
@@ -74,7 +73,7 @@ pub(crate) async fn receive_snapshot(
     let answer = result.map(|vote| pb::SnapshotProgress {
         progress: Some(Progress::Installed(messages::put_vote(&vote))),
     });
-    // Nobody is there to hear it when this fails.
+    // A failure means that the sender is no longer listening.
     let _ = timeout(SILENCE, progress.send(answer)).await;
 }
 
@@ -160,10 +159,10 @@ async fn receive(
             content: Some(Arc::new(content)),
         },
     };
-    // From here on Raft reads it, also when the caller hangs up.
+    // Raft needs the file during the install, even if the sender disconnects.
     incoming.unused = false;
     let installed = raft.install_full_snapshot(vote, snapshot).await;
-    // Not installed, or installed under its name: either way this name is not needed.
+    // The snapshot is now either discarded or stored under its final name, so the temporary path can be removed.
     incoming.unused = true;
     let installed = installed.map_err(|fatal| Status::unavailable(format!("consensus has stopped: {fatal}")))?;
     Ok(installed.vote)

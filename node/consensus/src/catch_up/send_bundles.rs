@@ -1,4 +1,4 @@
-//! Sending bundles of the decision log to a node that lacks them.
+//! Streams decision log bundles to a peer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use tonic::Status;
 use crate::network::peers::PIECE_BYTES;
 use crate::state::replica::Replica;
 
-/// The longest time that the receiver may take for one piece.
+/// How long the receiver may take to accept one piece.
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// Sends the files of bundles in a row, until one is not here or the caller does not take them any more.
+/// Sends consecutive bundle files. Stops at the first missing bundle, or when the receiver stalls or disconnects.
 pub(crate) async fn send_bundles(
     replica: Arc<Replica>,
     stop: CancellationToken,

@@ -1,4 +1,4 @@
-//! Readings that another node has this one keep, and how far the copies here are.
+//! The `ReadingCopies` gRPC service: stores readings sent by peers and reports this node's replication status.
 
 use bytes::{Bytes, BytesMut};
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -11,9 +11,9 @@ use super::server::Service;
 use crate::blobs::derived::blob_key;
 use crate::blobs::pack::BLOB_BYTES;
 
-/// Calls that are taken in at the same time; others wait in their connections.
+/// Further uploads wait, with back-pressure on their connections.
 pub(super) const AT_ONCE: usize = 16;
-/// The most bytes that one call may bring: what a pass may have, and some more.
+/// Limit for one call: the maximum size of a pass's readings, plus a margin.
 const CALL_BYTES: usize = 256 << 20;
 
 #[tonic::async_trait]
@@ -48,7 +48,7 @@ impl ReadingCopies for Service {
     }
 }
 
-/// Puts the pieces together. A reading that is not what its digest says is refused, and everything with it.
+/// Reassembles readings from the stream. Rejects the whole upload if any reading does not match its digest.
 async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest, Bytes)>, Status> {
     let wrong = |why: String| Status::invalid_argument(format!("ReadingPiece: {why}"));
     let mut readings = Vec::new();

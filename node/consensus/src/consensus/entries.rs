@@ -1,4 +1,4 @@
-//! Reading the decision log: any part of it, and following it as it grows.
+//! Range reads and streaming reads of the decision log.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -8,26 +8,29 @@ use crate::catch_up::entries::read_entries;
 use crate::consensus::Consensus;
 use crate::errors::ReadError;
 
-/// Entries that following takes at once.
+/// Entries per read in `follow`.
 const BATCH: usize = 256;
 
 impl Consensus {
-    /// Up to `max` entries of the decision log from number `from` on, with their canonical bytes; fewer when they are large
-    /// and at the end of a bundle, none when `from` is not decided yet. What this replica lacks is fetched from another.
+    /// Returns the numbers and canonical bytes of up to `max` decision log entries, starting at `from`.
+    ///
+    /// Returns fewer if the entries are large or a bundle ends, and none if entry `from` does not exist yet. Missing
+    /// bundles are fetched from peers.
     ///
     /// # Errors
-    /// [`ReadError::NotHere`] when nobody gives it, [`ReadError::Storage`] when a file is damaged.
+    /// Fails with [`ReadError::NotHere`] if no peer supplies a missing bundle, or [`ReadError::Storage`] if a file is
+    /// damaged.
     pub fn entries(&self, from: u64, max: usize) -> BoxFuture<'_, Result<Vec<(u64, Bytes)>, ReadError>> {
         Box::pin(async move { read_entries(self.fetcher(), from, max).await })
     }
 
-    /// Decodes the entries of this log, the newest of them only once.
+    /// Returns the decoder for this log's entries, which caches the newest leaves.
     pub fn leaf_cache(&self) -> &crate::LeafCache {
         &self.inner.leaf_cache
     }
 
-    /// All entries from number `from` on, in order and without a gap, those to come included. Ends after an error and when
-    /// the node stops.
+    /// Streams all existing and future entries starting at `from`, in order and without gaps. The stream ends after an
+    /// error or when the node stops.
     pub fn follow(&self, from: u64) -> impl Stream<Item = Result<(u64, Bytes), ReadError>> + Send + use<> {
         struct Follower {
             consensus: Consensus,

@@ -1,7 +1,7 @@
-//! Which part of the decision log a node has on its disk, asked of it or of another node.
+//! Reports how much of the decision log this node or a peer has on disk.
 //!
-//! A node that was brought up by a snapshot votes and answers before it has all bundles. Whoever changes the membership has
-//! to know: when the last node that has a bundle leaves, the bundle is gone.
+//! A node that caught up from a snapshot votes and serves requests before it has fetched all bundles. Membership
+//! changes must check for this, because a bundle is lost when the last node that stores it leaves.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,27 +14,27 @@ use tokio::time::timeout;
 use crate::consensus::Consensus;
 use crate::network::peers::TrafficClass;
 
-/// How long a node may take to say what it holds before it counts as one that holds nothing.
+/// A node that does not respond within this time is treated as having no bundles.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// How much of the decision log a node holds.
+/// How much of the decision log a node has on disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Holding {
-    /// Full bundles of the log, as far as the node knows it.
+    /// Number of full bundles that the node knows to exist.
     pub bundles: u64,
-    /// How many of them it lacks.
+    /// Number of those bundles that are not on its disk.
     pub missing: u64,
 }
 
 impl Holding {
-    /// Is nothing missing?
+    /// Returns whether the node has every bundle.
     pub fn is_whole(&self) -> bool {
         self.missing == 0
     }
 }
 
 impl Consensus {
-    /// What this node holds.
+    /// Returns how much of the decision log this node has on disk.
     pub fn holding(&self) -> Holding {
         let bundles = &self.replica().decision_log.bundles;
         Holding {
@@ -43,17 +43,17 @@ impl Consensus {
         }
     }
 
-    /// Asks whether the decision log would survive with these voters alone: more than half of them must hold all that this
-    /// node knows of, so that what is committed and what is in the log are lost together or not at all.
+    /// Checks that the decision log would be safe with only these voters. A majority of them must have every bundle
+    /// known to this node, so that the log survives the same failures as committed Raft entries.
     ///
     /// # Errors
-    /// Who lacks what, and what to do.
+    /// Fails with a message that lists the incomplete or unreachable nodes and the remedy.
     pub async fn log_survives_with(&self, voters: &BTreeSet<u64>, patience: Duration) -> Result<(), String> {
         let bundles = self.holding().bundles;
         let asked = voters.iter().map(|voter| async {
             let node = *voter;
             match self.holding_of(node, patience.min(ANSWER)).await {
-                // One that is behind does not know yet what it lacks.
+                // A lagging node also lacks the bundles that it does not know about yet.
                 Ok(holding) => match holding.missing + bundles.saturating_sub(holding.bundles) {
                     0 => None,
                     lacks => Some(format!("node {node} lacks {lacks} of {bundles} bundles")),
@@ -68,17 +68,17 @@ impl Consensus {
         }
         Err(format!(
             "only {whole} of the {} remaining voters hold the whole decision log, and more than half must: {}; nodes \
-             fetch missing bundles automatically, so wait and ask again; a bundle that no node holds must be restored \
+             fetch missing bundles automatically, so wait and retry; a bundle that no node holds must be restored \
              from a backup",
             voters.len(),
             lacking.join("; ")
         ))
     }
 
-    /// What a member holds, asked of it.
+    /// Queries how much of the decision log a member has on disk.
     ///
     /// # Errors
-    /// Why it is not known: no such member, or it did not answer.
+    /// Fails if `node` is not a member or does not respond.
     pub fn holding_of(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<Holding, String>> {
         Box::pin(async move {
             if node == self.node() {

@@ -1,4 +1,4 @@
-//! Finding entries of the decision log through the index: by inspection, by container, by time.
+//! Index lookups of decision log entries by inspection, container and time.
 
 use std::io;
 
@@ -15,11 +15,11 @@ use crate::index::state_store::{
     INSPECTIONS, StateStore, TIMES, container_prefix, inspection_key, number_at_end, numbered, time_prefix,
 };
 
-/// Entries read at once when looking for a time.
+/// Entries per read when scanning for a timestamp.
 const READ: usize = 256;
 
 impl Consensus {
-    /// Asks the index, with everything in the current view in it.
+    /// Runs `query` once the index has caught up with the current view.
     async fn look_up<T: Send + 'static>(
         &self,
         look: impl FnOnce(&dyn StateStore) -> io::Result<T> + Send + 'static,
@@ -32,10 +32,11 @@ impl Consensus {
             .map_err(|error| ReadError::Storage(error.to_string()))
     }
 
-    /// Numbers of the entries about an inspection, open or closed, from entry `from` on, ascending, at most `max`.
+    /// Returns up to `max` entry numbers of an open or closed inspection, in ascending order starting at `from`.
     ///
     /// # Errors
-    /// [`ReadError::IndexBehind`] while the index is opened or made again, [`ReadError::Storage`] when it is damaged.
+    /// Fails with [`ReadError::IndexBehind`] while the index is being opened or rebuilt, or [`ReadError::Storage`] if
+    /// it is damaged.
     pub fn entries_of_inspection(
         &self,
         inspection: InspectionNo,
@@ -48,10 +49,10 @@ impl Consensus {
         })
     }
 
-    /// Numbers of the inspections of a container, open and closed, ascending from `from` on, at most `max`.
+    /// Returns up to `max` numbers of a container's open and closed inspections, in ascending order starting at `from`.
     ///
     /// # Errors
-    /// As [`Consensus::entries_of_inspection`].
+    /// Same as [`Consensus::entries_of_inspection`].
     pub async fn inspections_of_container(
         &self,
         container: &EquipmentId,
@@ -66,10 +67,10 @@ impl Consensus {
         .await
     }
 
-    /// The last inspection of a container whose number is not above `until`.
+    /// Returns the container's highest inspection number that is at most `until`.
     ///
     /// # Errors
-    /// As [`Consensus::entries_of_inspection`].
+    /// Same as [`Consensus::entries_of_inspection`].
     pub async fn last_inspection_of_container(
         &self,
         container: &EquipmentId,
@@ -83,10 +84,10 @@ impl Consensus {
         .await
     }
 
-    /// Numbers of all inspections, open and closed, ascending from `from` on, at most `max`.
+    /// Returns up to `max` numbers of open and closed inspections, in ascending order starting at `from`.
     ///
     /// # Errors
-    /// As [`Consensus::entries_of_inspection`].
+    /// Same as [`Consensus::entries_of_inspection`].
     pub fn inspections(&self, from: u64, max: usize) -> BoxFuture<'_, Result<Vec<u64>, ReadError>> {
         Box::pin(async move {
             self.look_up(move |store| {
@@ -97,14 +98,14 @@ impl Consensus {
         })
     }
 
-    /// The first entry that was made at a log time or after it; the size of the log when there is none yet.
+    /// Returns the number of the first entry whose log time is `at` or later, or the log size if there is none.
     ///
     /// # Errors
-    /// As [`Consensus::entries_of_inspection`], and when the entries cannot be read.
+    /// Same as [`Consensus::entries_of_inspection`]. Also fails if the entries cannot be read.
     pub fn first_entry_since(&self, at: Timestamp) -> BoxFuture<'_, Result<u64, ReadError>> {
         Box::pin(async move {
-            // The index knows the time of the first entry of each bundle. The last bundle that began earlier has the entry, or
-            // ends just before it.
+            // The index stores the time of each bundle's first entry. Scan from the last bundle that starts before
+            // `at`: the target is in that bundle or immediately after it.
             let mark = self.look_up(move |store| {
                 let mark = store.last(TIMES, &time_prefix(at))?;
                 mark.map(|key| number_at_end(&key)).transpose()

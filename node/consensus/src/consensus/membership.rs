@@ -1,4 +1,4 @@
-//! Who belongs to the Raft group: founding it, taking members in, letting them go, and handing leadership over.
+//! Raft membership: bootstrap, adding and removing members, and leadership transfer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,15 +17,15 @@ use crate::network::leadership;
 use crate::raft_log::types::{Member, TypeConfig};
 use crate::state::members::Members;
 
-/// How long a leader may take to bring the next one up to its last entry.
+/// How long a leadership transfer waits for the target to catch up with the leader's log.
 const LEVEL: Duration = Duration::from_millis(500);
 
 impl Consensus {
-    /// Founds the cluster with these members, this node among them. Does nothing on a node that has been part of a cluster.
-    /// Several nodes may be told to, if they are told the same.
+    /// Bootstraps the cluster with `members`, which must include this node. Does nothing if the node is already
+    /// initialized. Safe to call on several nodes with identical `members`.
     ///
     /// # Errors
-    /// [`ChangeError::Refused`] when this node is not among the members.
+    /// Fails with [`ChangeError::Refused`] if this node is not among the members.
     pub fn initialize(&self, members: BTreeMap<u64, Member>) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             let stopped = |fatal: &dyn fmt::Display| ChangeError::Stopped(fatal.to_string());
@@ -33,7 +33,7 @@ impl Consensus {
                 return Ok(());
             }
             match self.raft().initialize(members).await {
-                // Another node was faster: it told this one the same.
+                // `NotAllowed` means that another node bootstrapped the same cluster first.
                 Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
                 Err(RaftError::APIError(error)) => Err(ChangeError::Refused(error.to_string())),
                 Err(RaftError::Fatal(fatal)) => Err(stopped(&fatal)),
@@ -41,19 +41,20 @@ impl Consensus {
         })
     }
 
-    /// The known members and where they are now, learners included, also those whose admission is not decided yet.
+    /// Returns all members with their current addresses, including learners and uncommitted additions.
     pub fn members(&self) -> BTreeMap<u64, Member> {
         let members = leadership::members(self.raft()).into_iter();
         let here = |(node, member): (u64, Member)| (node, Member::new(self.address_now(node, member.address)));
         members.map(here).collect()
     }
 
-    /// Where a member is now that the cluster has at `address`.
+    /// Returns a member's current address: the override for its `registered` address, or else `registered` itself.
     pub fn address_now(&self, node: u64, address: String) -> String {
         self.peers().current(node, address)
     }
 
-    /// Says that a member was found at an address and not where the cluster has it. Holds until the cluster has it elsewhere.
+    /// Records that a member was discovered at `address` instead of its `registered` address. The override applies
+    /// until the registered address changes.
     pub fn found_at(&self, node: u64, instead_of: String, address: String) {
         self.peers().found().send_modify(|found| {
             match instead_of == address {
@@ -63,21 +64,21 @@ impl Consensus {
         });
     }
 
-    /// Members that were found elsewhere than where the cluster has them, each time that changes: that address, and where they are.
+    /// Subscribes to the address overrides, a map from node id to registered and discovered address.
     pub fn found(&self) -> watch::Receiver<BTreeMap<u64, (String, String)>> {
         self.peers().found().subscribe()
     }
 
-    /// The members as this replica has applied them, each time they change. Empty before it was part of a cluster.
+    /// Subscribes to the membership applied by this replica, which is empty until the node joins a cluster.
     pub fn membership(&self) -> watch::Receiver<Members> {
         self.replica().members.subscribe()
     }
 
-    /// Adds a node that receives everything and does not vote, and waits until it is near: it may still lack four times as many
-    /// Raft entries as `snapshot_every` and `keep_entries` are together. On the leader only.
+    /// Adds a learner (a non-voting replica) and waits until it lags by at most `4 * (snapshot_every + keep_entries)`
+    /// Raft entries. Leader only.
     ///
     /// # Errors
-    /// When this node does not lead or it does not happen in time.
+    /// Fails if this node is not the leader or the change times out.
     pub fn add_learner(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             let added = self.raft().add_learner(node, member, true);
@@ -88,7 +89,7 @@ impl Consensus {
     /// Like [`Consensus::add_learner`], without waiting for the node to catch up.
     ///
     /// # Errors
-    /// As there.
+    /// Same as `add_learner`.
     pub fn introduce(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             let added = self.raft().add_learner(node, member, false);
@@ -96,10 +97,10 @@ impl Consensus {
         })
     }
 
-    /// Gives a learner a vote. On the leader only.
+    /// Promotes a learner to voter. Leader only.
     ///
     /// # Errors
-    /// When this node does not lead or it does not happen in time.
+    /// Fails if this node is not the leader or the change times out.
     pub fn promote(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             self.change(ChangeMembers::AddVoterIds(BTreeSet::from([node])), true, patience)
@@ -107,10 +108,11 @@ impl Consensus {
         })
     }
 
-    /// Takes a node's vote; it stays as a learner. On the leader only, and never the leader itself.
+    /// Demotes a voter to learner. Leader only; the leader cannot demote itself.
     ///
     /// # Errors
-    /// When this node does not lead, the other voters do not hold the decision log, or it does not happen in time.
+    /// Fails if this node is not the leader, too few remaining voters have the whole decision log, or the change times
+    /// out.
     pub fn demote(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             if node == self.node() {
@@ -125,10 +127,10 @@ impl Consensus {
         })
     }
 
-    /// Lets a learner go. On the leader only.
+    /// Removes a learner from the cluster. Leader only.
     ///
     /// # Errors
-    /// When this node does not lead or it does not happen in time.
+    /// Fails if this node is not the leader or the change times out.
     pub fn expel(&self, node: u64, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             self.change(ChangeMembers::RemoveNodes(BTreeSet::from([node])), true, patience)
@@ -136,10 +138,11 @@ impl Consensus {
         })
     }
 
-    /// Says that a member is reached elsewhere. The caller knows that it is the same node. On the leader only.
+    /// Changes a member's registered address. The caller must have verified that it belongs to the same node. Leader
+    /// only.
     ///
     /// # Errors
-    /// When this node does not lead or it does not happen in time.
+    /// Fails if this node is not the leader or the change times out.
     pub fn readdress(&self, node: u64, member: Member, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             self.change(
@@ -151,11 +154,11 @@ impl Consensus {
         })
     }
 
-    /// Makes exactly these nodes the voters; all of them must be members already. Nodes that stop being voters leave. On the
-    /// leader only.
+    /// Replaces the voter set. All of `voters` must already be members, and former voters leave the cluster. Leader
+    /// only.
     ///
     /// # Errors
-    /// When this node does not lead, these voters do not hold the decision log, or it does not happen in time.
+    /// Fails if this node is not the leader, too few of `voters` have the whole decision log, or the change times out.
     pub fn set_voters(&self, voters: BTreeSet<u64>, patience: Duration) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move {
             if !self.members_that_vote().all(|voter| voters.contains(&voter)) {
@@ -170,9 +173,9 @@ impl Consensus {
         self.membership().borrow().voters.clone().into_keys()
     }
 
-    /// Refuses to let voters go while those that stay could lose the decision log.
+    /// Fails unless a majority of the `remaining` voters have the whole decision log.
     async fn keep_the_log(&self, rest: &BTreeSet<u64>, patience: Duration) -> Result<(), ChangeError> {
-        // The leader alone knows how long the log is.
+        // Only the leader has the authoritative log length.
         if !self.leads() {
             let leader = self.leadership().borrow().leader;
             return Err(ChangeError::NotLeader { leader });
@@ -192,19 +195,22 @@ impl Consensus {
         settled(timeout(patience, changed).await, patience)
     }
 
-    /// Hands leadership to another voter and waits until this node sees it lead. Commands that come meanwhile wait here and
-    /// go on to the new leader. Returns how long they had to: the gap that callers notice.
+    /// Transfers leadership to another voter and waits until this node sees it as the leader. Proposals are paused
+    /// during the transfer and then forwarded to the new leader. Returns the length of that pause.
     ///
     /// # Errors
-    /// [`ChangeError::Refused`] when the other node is no voter or too far behind; this node leads on. Once it has begun to hand
-    /// over it takes neither reads nor writes for the rest of its term, and sends no heartbeats: if the other node does not take
-    /// the lead, the voters elect somebody after their election timeout, whom [`ChangeError::NotLeader`] names, or
-    /// [`ChangeError::NotTaken`] comes first. If they elect this node again, the error is [`ChangeError::Refused`].
+    /// Fails with [`ChangeError::Refused`] if the target is not a voter or is too far behind. This node then remains
+    /// the leader.
+    ///
+    /// Once the transfer has started, this node serves no reads or writes and sends no heartbeats for the rest of its
+    /// term. If the target does not take over, the voters hold an election after their election timeout. The error is
+    /// then [`ChangeError::NotLeader`] naming the winner, [`ChangeError::Refused`] if this node is re-elected, or
+    /// [`ChangeError::NotTaken`] if `max_wait` expires first.
     pub fn transfer_leader(&self, to: u64, patience: Duration) -> BoxFuture<'_, Result<Duration, ChangeError>> {
         Box::pin(async move {
             let deadline = Instant::now() + patience;
-            // Raft takes no commands while it hands over, and the next leader refuses while it lacks the last one: so nothing
-            // new is written until it has everything.
+            // Pause proposals: Raft rejects them during a transfer, and the target will not take over until it has the
+            // last entry.
             let Ok(_held) = timeout_at(deadline, self.proposer().hold()).await else {
                 return Err(ChangeError::Deadline { waited: patience });
             };
@@ -240,9 +246,9 @@ impl Consensus {
         })
     }
 
-    /// Waits until everything that was written is applied here and on the follower's disk.
+    /// Waits until all appended entries are applied on this node and durable on node `to`.
     async fn level_with(&self, to: u64, deadline: Instant) -> Result<(), ChangeError> {
-        // Asked behind all that was written: what the metrics call the last entry may be one before.
+        // This query is queued behind all earlier writes, whereas the last index in the metrics may be stale.
         let last = self
             .raft()
             .with_raft_state(|state| state.log_ids.last().map(|id| id.index));
@@ -282,7 +288,7 @@ fn settled<T>(result: Result<Change<T>, tokio::time::error::Elapsed>, waited: Du
         Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward)))) => Err(ChangeError::NotLeader {
             leader: forward.leader_id,
         }),
-        // It was in the log, and who leads now may have committed it all the same.
+        // The entry was appended, so the new leader may still have committed it.
         Ok(Err(RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)))) => Err(ChangeError::Unknown),
         Ok(Err(RaftError::APIError(error))) => Err(ChangeError::Refused(error.to_string())),
         Ok(Err(RaftError::Fatal(fatal))) => Err(ChangeError::Stopped(fatal.to_string())),

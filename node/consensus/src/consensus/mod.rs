@@ -1,16 +1,16 @@
-//! The handle of a node, and everything that one does with it. Uses all other folders; none of them uses it.
+//! The `Consensus` handle and its methods. This is the crate's top layer: the other modules do not depend on it.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `mod` | the handle: proposing, watching, stopping |
-//! | `open` | from settings to a node that takes part |
-//! | `read` | the ledger: as applied here, or with everything that was acknowledged before |
-//! | `entries`, `lookup` | the decision log: by number, and by inspection, container and time |
-//! | `readings` | raw readings: kept on two nodes, and given back |
-//! | `membership`, `holding` | members and leadership; would the decision log survive without one |
+//! | `mod` | proposals, subscriptions and shutdown |
+//! | `open` | node startup |
+//! | `read` | local and linearizable ledger reads |
+//! | `entries`, `lookup` | decision log reads by number, inspection, container and time |
+//! | `readings` | replicated storage of raw readings |
+//! | `membership`, `log_coverage` | membership changes, their safety check, and leadership transfer |
 //! | `scrub` | finding damage in bundles, readings and the newest snapshot |
-//! | `status` | how the node is doing |
-//! | `server`, `copies_server` | what other nodes ask of it |
+//! | `status` | node status |
+//! | `server`, `copies_server` | gRPC services for peers |
 
 mod copies_server;
 pub(crate) mod entries;
@@ -58,10 +58,10 @@ use crate::state::snapshotting;
 use crate::state::state_machine::Raft;
 use crate::storage::data_folder::DataFolder;
 
-/// How long shutting down waits for its tasks.
+/// How long shutdown waits for Raft, the background tasks and the log.
 const SHUTDOWN: Duration = Duration::from_secs(10);
 
-/// The replicated core of one node. Clones are cheap and mean the same node.
+/// Handle to a node's replicated state. Clones are cheap and refer to the same node.
 #[derive(Clone)]
 pub struct Consensus {
     inner: Arc<Inner>,
@@ -71,9 +71,9 @@ struct Inner {
     node: u64,
     incarnation: Incarnation,
     patience: Duration,
-    /// How long a leader may trust that a quorum has confirmed it.
+    /// How long a leader's lease lasts after a quorum has acknowledged it.
     lease: Duration,
-    /// Until when this node has to keep what it may have promised a leader before it was restarted.
+    /// When any leader lease that this node granted before its restart has expired.
     promises_until: Option<Instant>,
     raft: Raft,
     replica: Arc<Replica>,
@@ -89,7 +89,7 @@ struct Inner {
     held: Mutex<Option<Held>>,
 }
 
-/// What another process may use once this node has shut down.
+/// Storage that stays locked against other processes until this node shuts down.
 struct Held {
     log: LogStore,
     _data_folder: DataFolder,
@@ -97,7 +97,7 @@ struct Held {
 
 impl Drop for Held {
     fn drop(&mut self) {
-        // Others may still hold the log; its writer must be gone before the lock of the folder is.
+        // Clones of the log may still exist. Stop its writer before the directory lock is released.
         self.log.end();
     }
 }
@@ -111,40 +111,40 @@ impl fmt::Debug for Consensus {
 }
 
 impl Consensus {
-    /// Opens the node's folder, restores its state from snapshot and log, and takes part in the cluster as soon as
-    /// [`Consensus::routes`] is mounted. Needs a tokio runtime.
+    /// Opens the data directory and restores the state from the snapshot and Raft log. The node participates in the
+    /// cluster once [`Consensus::routes`] is mounted. Requires a tokio runtime.
     ///
     /// # Errors
-    /// Everything that makes the folder unfit; each says what to do.
+    /// Fails if the data directory is unusable. The error includes a remedy.
     pub fn open(settings: Settings, connector: Connector) -> BoxFuture<'static, Result<Self, OpenError>> {
-        // In a box: else Raft would be compiled again with whoever awaits it.
+        // Boxed so that Raft's futures are not recompiled in every calling crate.
         Box::pin(open::open(settings, connector))
     }
 
-    /// Has commands applied, from any node, and returns the outcome of each, in their order. They are stamped by the leader;
-    /// `Command::at` of what is given does not matter. They need not end up side by side in the log.
+    /// Proposes commands from any node and returns their outcomes in the same order. The leader overwrites
+    /// `Command::at` with its own timestamp. The commands are not necessarily adjacent in the log.
     ///
     /// # Errors
-    /// For each command by itself; [`ProposeError::Unknown`] means that it may still take effect.
+    /// Each command fails independently. After [`ProposeError::Unknown`], the command may still take effect.
     pub fn propose(&self, commands: Vec<Command>) -> BoxFuture<'_, Vec<Result<Outcome, ProposeError>>> {
         Box::pin(async move { self.propose_within(commands, self.inner.patience).await })
     }
 
-    /// Waits for places in the queue. For a stream of commands, which is made to wait before it sends more instead of being
-    /// refused; streams together get half of the queue. `bytes`: what the commands have together.
+    /// Waits for queue capacity for `commands` commands totalling `bytes`. Streaming clients use this to get
+    /// back-pressure instead of rejections. All streams together may use half of the queue.
     pub fn room(&self, commands: usize, bytes: usize) -> BoxFuture<'_, Room> {
         Box::pin(async move { self.inner.proposer.queue.room(commands, bytes).await })
     }
 
-    /// Places in the queue for a stream of commands, as [`Consensus::room`] gives them, if they are free.
+    /// Like [`Consensus::reserve_queue`], but returns `None` instead of waiting.
     pub fn room_now(&self, commands: usize, bytes: usize) -> Option<Room> {
         self.inner.proposer.queue.room_now(commands, bytes)
     }
 
-    /// Like [`Consensus::propose`], with a deadline of its own.
+    /// Like [`Consensus::propose`], with an explicit timeout.
     ///
     /// # Errors
-    /// As there.
+    /// Same as `propose`.
     pub fn propose_within(
         &self,
         mut commands: Vec<Command>,
@@ -158,29 +158,29 @@ impl Consensus {
         })
     }
 
-    /// Looks something up in the newest state without freezing it, as [`Consensus::view`] does: for what is asked often and
-    /// found at once. Applying waits meanwhile.
+    /// Runs `read` on the latest ledger state, without creating an immutable view as [`Consensus::view`] does. Use this
+    /// for frequent, short lookups: it blocks the state machine while it runs.
     pub fn peek<T>(&self, look: impl FnOnce(&Ledger) -> T) -> T {
         self.inner.replica.ledger.read(look)
     }
 
-    /// Number of entries in the decision log, each time it has grown.
+    /// Subscribes to the number of entries in the decision log.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.inner.replica.changes.subscribe()
     }
 
-    /// Index of the last applied Raft entry plus one, each time one was applied, also those without an entry in the decision
-    /// log.
+    /// Subscribes to the last applied Raft index plus one. This also advances for Raft entries that add nothing to the
+    /// decision log.
     pub fn applied(&self) -> watch::Receiver<u64> {
         self.inner.replica.applied.subscribe()
     }
 
-    /// Who leads, each time that changes.
+    /// Subscribes to leadership changes.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.inner.leadership.clone()
     }
 
-    /// Does this node lead, as far as it knows?
+    /// Returns whether this node considers itself the leader.
     pub fn leads(&self) -> bool {
         self.inner.leadership.borrow().leader == Some(self.inner.node)
     }
@@ -200,17 +200,17 @@ impl Consensus {
         self.inner.replica.check_root(size, root)
     }
 
-    /// Takes a snapshot now instead of when it is due. Returns when there is one of everything that was applied at the call,
-    /// which is up to the disk: the caller sets the deadline.
+    /// Triggers a snapshot and waits until one covers everything applied before the call. The duration depends on the
+    /// disk, so the caller should apply a timeout.
     ///
     /// # Errors
-    /// When the node has stopped.
+    /// Fails if the node has stopped.
     pub fn snapshot(&self) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(async move { snapshotting::take(&self.inner.raft, &self.inner.replica).await })
     }
 
-    /// Resolves with the reason when this node cannot go on: a disk that fails, a file that is damaged, a replica that differs
-    /// from what it was. The process has to stop then.
+    /// Resolves with the reason for a fatal error, such as a disk failure, a damaged file or a diverged replica. The
+    /// process must then exit.
     pub fn fatal(&self) -> impl Future<Output = String> + Send + use<> {
         let mut fatal = self.inner.replica.fatal.subscribe();
         async move {
@@ -219,24 +219,24 @@ impl Consensus {
                     return reason.clone();
                 }
                 if fatal.changed().await.is_err() {
-                    // Shut down without a reason.
+                    // The node shut down cleanly, so never resolve.
                     return std::future::pending().await;
                 }
             }
         }
     }
 
-    /// Makes this node stop for a reason that was found elsewhere, for example a root that differs from the majority's.
+    /// Reports a fatal error detected outside this crate, such as a log root that differs from the majority's.
     pub fn stop_for(&self, reason: impl Into<String>) {
         self.inner.replica.stop_for(reason);
     }
 
-    /// Stops everything and frees the folder. Proposals that wait get [`ProposeError::Unknown`] or
+    /// Stops all tasks and unlocks the data directory. Pending proposals fail with [`ProposeError::Unknown`] or
     /// [`ProposeError::Stopped`].
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let deadline = Instant::now() + SHUTDOWN;
-            // First the tasks that use Raft, then Raft: what they ask then fails instead of hanging.
+            // Cancel the tasks, then stop Raft, so that their pending Raft calls fail instead of hanging.
             self.inner.stop.cancel();
             if timeout_at(deadline, self.inner.raft.shutdown()).await.is_err() {
                 tracing::warn!("Raft did not stop in time");
@@ -257,7 +257,6 @@ impl Consensus {
         })
     }
 
-    /// How long a caller waits who says nothing about it.
     fn patience(&self) -> Duration {
         self.inner.patience
     }
@@ -266,8 +265,8 @@ impl Consensus {
         self.inner.lease
     }
 
-    /// Resolves when every lease has run out that this node granted before it was restarted: it has forgotten whom it promised
-    /// not to elect another leader, and that leader may still answer reads on it.
+    /// Waits until any leader lease granted before this node's restart has expired. Leases are not persisted, so voting
+    /// earlier could elect a new leader while the old one still serves lease reads.
     async fn keep_promises(&self) {
         if let Some(until) = self.inner.promises_until {
             tokio::time::sleep_until(until).await;

@@ -1,4 +1,4 @@
-//! From settings to a node that takes part: its files, Raft over them, and the tasks around it.
+//! Node startup: opens the storage, starts Raft and spawns the background tasks.
 
 use std::any::Any;
 use std::future::Future;
@@ -40,7 +40,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     let config = Arc::new(settings.raft_config()?);
     let opened = {
         let settings = settings.clone();
-        // Errors of two kinds: those of the thread, and ours.
+        // The outer error comes from the blocking thread, the inner one from `open_files`.
         let opened = settings.blocking.run({
             let settings = settings.clone();
             move || Ok(open_files(&settings))
@@ -75,7 +75,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     };
     let stop = CancellationToken::new();
     let tasks = TaskTracker::new();
-    // The replay inside of `new` makes bundles already.
+    // Start the writer first, because the log replay in `Raft::new` already produces bundles.
     {
         let decision_log = Arc::clone(&replica.decision_log);
         let writer = decision_log.write_bundles(settings.blocking, stop.clone());
@@ -148,7 +148,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     Ok(consensus)
 }
 
-/// Starts what goes on beside Raft until the node is shut down.
+/// Spawns the background tasks, which run until shutdown.
 fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, leaders: watch::Sender<Leadership>) {
     let Inner {
         raft,
@@ -176,7 +176,7 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
     spawn(tasks, replica, "copying readings", readings.clone().run(stop.clone()));
     {
         let indexing = Arc::clone(index).run(fetcher.clone(), stop.clone());
-        // The folder stays locked until the node was shut down, also when nobody has a handle any more.
+        // This clone keeps the data directory locked until shutdown, even if all other handles are dropped.
         let held = consensus.clone();
         spawn(tasks, replica, "indexing the decision log", async move {
             let ended = indexing.await;
@@ -187,7 +187,7 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
     {
         let (raft, following, stop) = (raft.clone(), Arc::clone(replica), stop.clone());
         spawn(tasks, replica, "following Raft", async move {
-            // While the node is being shut down Raft may fail on what has ended before it.
+            // Ignore errors during shutdown, when Raft's dependencies may stop before it does.
             if let Some(reason) = leadership::follow(raft, leaders).await
                 && !stop.is_cancelled()
             {
@@ -198,7 +198,7 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
     }
     {
         let consensus = consensus.clone();
-        spawn(tasks, replica, "waiting for promised leases", async move {
+        spawn(tasks, replica, "waiting for prior leases to expire", async move {
             tokio::select! {
                 () = consensus.keep_promises() => consensus.raft().runtime_config().elect(true),
                 () = consensus.stopped().cancelled() => {}
@@ -209,7 +209,7 @@ fn start_tasks(consensus: &Consensus, settings: &Settings, batches: Batches, lea
     tasks.close();
 }
 
-/// What the ledger of this replica knows of a node.
+/// Looks up a node in this replica's ledger and membership.
 fn known(replica: &Replica, node: u64) -> KnownNode {
     let address = replica.members.borrow().get(node).map(|member| member.address.clone());
     replica.ledger.read(|ledger| match ledger.enrolment(NodeId(node)) {
@@ -226,7 +226,7 @@ fn known(replica: &Replica, node: u64) -> KnownNode {
     })
 }
 
-/// A task whose error or panic stops the node.
+/// Spawns a task whose error or panic stops the node.
 fn spawn(
     tasks: &TaskTracker,
     replica: &Arc<Replica>,
@@ -244,7 +244,6 @@ fn spawn(
     });
 }
 
-/// What a panic said.
 fn said(panic: &(dyn Any + Send)) -> &str {
     match (panic.downcast_ref::<String>(), panic.downcast_ref::<&str>()) {
         (Some(text), _) => text,
@@ -253,7 +252,7 @@ fn said(panic: &(dyn Any + Send)) -> &str {
     }
 }
 
-/// Everything that was found on disk.
+/// The state loaded from the data directory.
 struct Files {
     data_folder: DataFolder,
     log: LogStore,
@@ -262,8 +261,8 @@ struct Files {
     blobs: Blobs,
 }
 
-/// Opens the folder of this node. One that was claimed for another and never used, because its configuration was not right yet, is
-/// claimed anew.
+/// Opens the data directory. If it belongs to another cluster or node but was never used, as after a configuration
+/// mistake, it is reassigned to this node.
 fn open_folder(settings: &Settings) -> Result<DataFolder, OpenError> {
     let disk = &settings.disk;
     let open = |cluster, node| DataFolder::open(disk, &settings.folder, cluster, node);
@@ -331,7 +330,7 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
     if let Some(purged) = purged
         && snapshot.is_none_or(|last| last < purged)
     {
-        // A damaged snapshot is why it does not reach far enough.
+        // If a damaged snapshot caused the gap, report the damage instead.
         return Err(match newest.damaged.into_iter().next() {
             Some(damaged) => OpenError::NeededSnapshot(damaged),
             None => OpenError::Gap {
@@ -341,7 +340,7 @@ fn open_files(settings: &Settings) -> Result<Files, OpenError> {
             },
         });
     }
-    // Nothing was purged where a restored folder has no Raft log yet: its state is in the snapshot alone.
+    // A restored directory has no Raft log yet, so it needs its snapshot even though nothing was purged.
     if newest
         .damaged_up_to()
         .is_some_and(|needed| last.is_none_or(|last| last < needed))

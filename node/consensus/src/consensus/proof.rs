@@ -14,21 +14,21 @@ use crate::decision_log::bundle::LEAVES;
 use crate::decision_log::merkle::{path, root};
 use crate::errors::ReadError;
 
-/// An entry, and what leads from it to the root of the log at some size.
+/// A Merkle inclusion proof for one decision log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proof {
-    /// Its canonical bytes.
+    /// The entry's canonical bytes.
     pub leaf: Bytes,
-    /// What is hashed with it on the way, from the bottom, and whether that stands to the left.
+    /// Sibling hashes from leaf to root. The flag is `true` for a left sibling.
     pub path: Vec<(bool, Digest)>,
-    /// How many entries the log has.
+    /// The log size that the proof refers to, in entries.
     pub size: u64,
-    /// The root over them.
+    /// The Merkle root at that size.
     pub root: Digest,
 }
 
 impl Consensus {
-    /// The proof that an entry is in the log as it is now; none if there is no such entry yet.
+    /// Returns an inclusion proof at the current log size, or `None` if the entry does not exist yet.
     ///
     /// # Errors
     /// As for [`Consensus::entries`].
@@ -36,10 +36,10 @@ impl Consensus {
         self.proof_at(entry, self.replica().decision_log.size())
     }
 
-    /// The proof that an entry is in the log as it was with `size` entries; none if it was not.
+    /// Returns an inclusion proof at log size `size`, or `None` if `entry >= size`.
     ///
     /// # Errors
-    /// As for [`Consensus::entries`], and if the log is shorter.
+    /// As for [`Consensus::entries`]. Also fails if the log has fewer than `size` entries.
     pub fn proof_at(&self, entry: u64, size: u64) -> BoxFuture<'_, Result<Option<Proof>, ReadError>> {
         Box::pin(async move {
             if entry >= size {
@@ -60,7 +60,8 @@ impl Consensus {
         })
     }
 
-    /// The Merkle roots of subtrees of the log. Each range must be a node of the tree that ends where the last of them does.
+    /// Returns the Merkle root of each range of entries. Each range must be a node of the tree whose size is the
+    /// largest range end.
     ///
     /// # Errors
     /// As for [`Consensus::proof_at`].
@@ -86,9 +87,9 @@ impl Consensus {
         })
     }
 
-    /// The root of each bundle of a log of this size. The last may not be full.
+    /// Returns the root of each bundle at log size `size`. The last bundle may be partial.
     async fn bundle_roots(&self, size: u64) -> Result<Vec<Digest>, ReadError> {
-        // Full bundles by their roots, as far as they are written; then those in memory.
+        // Use the stored roots of written bundles, and hash the remaining leaves from memory.
         let written = &self.replica().decision_log.bundles;
         let mut bundles = written.roots(written.count().min(size / LEAVES));
         for number in bundles.len() as u64..size.div_ceil(LEAVES) {
@@ -97,7 +98,7 @@ impl Consensus {
         Ok(bundles)
     }
 
-    /// The leaves of a bundle, as far as a log of this size has them.
+    /// Returns the leaves of a bundle, truncated at log size `size`.
     async fn bundle(&self, number: u64, size: u64) -> Result<Vec<Bytes>, ReadError> {
         let (first, end) = (number * LEAVES, ((number + 1) * LEAVES).min(size));
         let mut leaves = Vec::with_capacity((end - first) as usize);

@@ -1,4 +1,4 @@
-//! Reading the ledger: what this replica has applied, or what everybody had decided when the read began.
+//! Local and linearizable reads of the ledger.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,43 +16,42 @@ use crate::network::leadership::{Leadership, address_of};
 use crate::network::peers::TrafficClass;
 use crate::state::current_ledger::View;
 
-/// How long one try may take: a leader that was cut off must not use up the whole time.
+/// Prevents a single attempt on a partitioned leader from using up the whole timeout.
 const TRY: Duration = Duration::from_millis(800);
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// What a read must have seen.
+/// The consistency level of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Consistency {
-    /// What this replica has applied.
+    /// The state applied by this replica, which may be stale.
     Local,
-    /// Everything that was acknowledged before the read, as the leader's lease vouches. Right as long as the monotonic clocks
-    /// of two nodes run at the same speed to within 10 percent: the leader trusts nine tenths of the time for which a quorum
-    /// has promised not to elect another.
+    /// Linearizable, based on the leader's lease. Assumes that the nodes' monotonic clock rates differ by at most 10%:
+    /// the lease lasts for 90% of the time during which a quorum will not elect another leader.
     Lease,
-    /// Everything that was acknowledged before the read: a quorum confirms that the leader leads. Relies on no clock.
+    /// Linearizable, based on a quorum confirming the leader. Makes no clock assumptions.
     Quorum,
 }
 
 impl Consensus {
-    /// The ledger as this replica has applied it. Costs nothing; may be behind.
+    /// Returns the ledger as applied by this replica. Cheap, but possibly stale.
     pub fn view(&self) -> Arc<View> {
         self.replica().ledger.view()
     }
 
-    /// The ledger, with everything that `consistency` promises: the leader says up to where that is, and this replica catches
-    /// up to it.
+    /// Returns the ledger at the given consistency level. A linearizable read gets the read index from the leader and
+    /// waits until this replica has applied it.
     ///
     /// # Errors
-    /// [`ReadError::NoQuorum`] after the node's usual patience, or at once when this node leads and is cut off from the others;
-    /// [`ReadError::Stopped`].
+    /// Fails with [`ReadError::NoQuorum`] after the default timeout, or immediately if this node is a leader
+    /// partitioned from the quorum. Fails with [`ReadError::Stopped`] if the node has stopped.
     pub fn read(&self, consistency: Consistency) -> BoxFuture<'_, Result<Arc<View>, ReadError>> {
         Box::pin(async move { self.read_within(consistency, self.patience()).await })
     }
 
-    /// Like [`Consensus::read`], with a deadline of its own.
+    /// Like [`Consensus::read`], with an explicit timeout.
     ///
     /// # Errors
-    /// As there.
+    /// Same as `read`.
     pub fn read_within(
         &self,
         consistency: Consistency,
@@ -87,7 +86,7 @@ impl Consensus {
                 if self.stopped().is_cancelled() || self.replica().fatal.borrow().is_some() {
                     return Err(ReadError::Stopped);
                 }
-                // Others may have a leader; whoever asks should turn to them.
+                // Fail fast, so that the client tries the other nodes, which may have a new leader.
                 if self.proposer().appender.cut_off() {
                     return Err(late());
                 }
@@ -97,7 +96,8 @@ impl Consensus {
         })
     }
 
-    /// The index that a read on any node has to wait for, if this node leads.
+    /// Returns the index that a linearizable read must wait for, or `None` if this node cannot confirm that it is the
+    /// leader.
     pub(crate) async fn read_index(&self, consistency: Consistency, until: Instant) -> Option<u64> {
         portcullis_domain::mutant!(
             LeaseTooLong,
@@ -106,7 +106,8 @@ impl Consensus {
             }
         );
         let option = match consistency {
-            // A stale lease is renewed by a heartbeat at once, so that the read waits one round and does not fail.
+            // An expired lease triggers an immediate heartbeat, so the read waits for one round trip instead of
+            // failing.
             Consistency::Lease => LinearizerOption::new(Some(self.lease()), true),
             Consistency::Local | Consistency::Quorum => LinearizerOption::from(ReadPolicy::ReadIndex),
         };

@@ -1,4 +1,4 @@
-//! Raw readings: keeping new ones on several nodes, getting them back from whichever node has them, and how far the copies are.
+//! Stores raw readings on several nodes, reads them back from any replica, and reports their replication status.
 
 use std::time::Duration;
 
@@ -19,11 +19,11 @@ use crate::network::peers::TrafficClass;
 use crate::readings::{Copies, LOST_PAGE};
 
 impl Consensus {
-    /// Keeps readings of an inspection durably, each under its [`blob_key`](crate::blob_key), which comes with it: on as many nodes as the port wants,
-    /// or on all that are in service. Keeping one again changes nothing.
+    /// Stores an inspection's readings durably on the configured number of nodes, or on all nodes in service if there
+    /// are fewer. Each reading must be paired with its [`blob_key`](crate::blob_key). Idempotent.
     ///
     /// # Errors
-    /// When one is larger than [`BLOB_BYTES`], or there are fewer copies than there should be.
+    /// Fails if a reading exceeds [`BLOB_BYTES`] or too few copies were stored.
     pub fn keep_readings(
         &self,
         inspection: InspectionNo,
@@ -41,11 +41,11 @@ impl Consensus {
         })
     }
 
-    /// The readings with a digest, from this node or else from another. `None` when no node has them.
-    /// An installed scanner's image may be returned as [`DerivedReadings`](crate::DerivedReadings).
+    /// Returns the readings stored under `digest`, from this node or a peer, or `None` if no node has them. An
+    /// installed scanner's image may be returned as [`DerivedReadings`](crate::DerivedReadings).
     ///
     /// # Errors
-    /// When the disk fails, or a node that may have them does not answer.
+    /// Fails on a disk error, or if a node that may have the readings does not respond.
     pub fn reading(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
         Box::pin(async move {
             let found = self.readings().get(digest).await;
@@ -57,10 +57,10 @@ impl Consensus {
         })
     }
 
-    /// The readings with a digest, if they are on this node's disk.
+    /// Returns the readings stored under `digest`, if they are on this node's disk.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub fn reading_here(&self, digest: Digest) -> BoxFuture<'_, Result<Option<Bytes>, ReadError>> {
         Box::pin(async move {
             let here = self.readings().here(digest).await;
@@ -68,20 +68,20 @@ impl Consensus {
         })
     }
 
-    /// The nodes on which readings are kept now, by id.
+    /// Returns the nodes that currently store readings, sorted by id.
     pub fn keepers(&self) -> Vec<NodeId> {
         self.readings().keepers()
     }
 
-    /// The same with their zones and the number of copies.
+    /// Returns the nodes that store readings, their zones, and the number of copies.
     pub fn layout(&self) -> Layout {
         self.readings().layout()
     }
 
-    /// A page of the readings that no node has, by digest, from after one.
+    /// Returns a page of the readings that no node has, sorted by digest and starting after `after`.
     ///
     /// # Errors
-    /// Which node that is up did not answer.
+    /// Fails if a node that is marked as up does not respond.
     pub fn lost_readings(
         &self,
         after: Option<Digest>,
@@ -116,15 +116,15 @@ impl Consensus {
         })
     }
 
-    /// How far this node is with the readings that it has to have.
+    /// Returns the replication status of the readings assigned to this node.
     pub fn copies(&self) -> Copies {
         self.readings().copies()
     }
 
-    /// The same of a member, asked of it. `None` if its program keeps no copies.
+    /// Queries a member's replication status. Returns `None` if its binary does not replicate readings.
     ///
     /// # Errors
-    /// Why it is not known: no such member, or it did not answer.
+    /// Fails if `node` is not a member or does not respond.
     pub fn copies_of(&self, node: NodeId, patience: Duration) -> BoxFuture<'_, Result<Option<Copies>, String>> {
         Box::pin(async move {
             if node.0 == self.node() {
@@ -154,11 +154,11 @@ impl Consensus {
         }
     }
 
-    /// Whether the nodes that keep readings now have all that the first `entries` of the decision log name, so that nobody needs
-    /// what a node has that is not among them any more. Those that are down are not waited for.
+    /// Checks that the readings on `leaving` are no longer needed: the current replicas must have every reading
+    /// referenced by the first `entries` log entries. Nodes that are down are skipped.
     ///
     /// # Errors
-    /// Who still lacks what.
+    /// Fails with a list of the nodes that are not ready, and the reason for each.
     pub fn readings_moved_from(
         &self,
         leaving: NodeId,

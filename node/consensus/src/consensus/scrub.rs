@@ -1,4 +1,4 @@
-//! Reads stored files again, to find damage before they are needed. The caller decides when.
+//! Re-reads stored files to detect corruption before they are needed. The caller schedules the scrubs.
 
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::consensus::Consensus;
 
-/// After each file, a scrub pauses this many times as long as the file took.
+/// After each file, a scrub sleeps for this multiple of the time spent checking it.
 const PAUSE: u32 = 19;
 
 impl Consensus {
@@ -23,7 +23,8 @@ impl Consensus {
         })
     }
 
-    /// The first bundle that a read or a scrub found damaged or gone, and that still is.
+    /// Describes the first bundle that a read or scrub found damaged or missing, after confirming that the fault
+    /// persists.
     pub fn log_damage(&self) -> BoxFuture<'_, Option<String>> {
         Box::pin(async {
             loop {
@@ -35,7 +36,7 @@ impl Consensus {
         })
     }
 
-    /// Records and returns whether a bundle is intact. One that is not here yet is fetched.
+    /// Records and returns whether a bundle is intact. Fetches the bundle if it is not stored locally yet.
     async fn check_bundle(&self, number: u64) -> bool {
         let (replica, log) = (self.replica(), Arc::clone(&self.replica().decision_log));
         let bundles = &replica.decision_log.bundles;
@@ -56,7 +57,8 @@ impl Consensus {
         intact
     }
 
-    /// Checks every raw reading, from pack `start` (modulo their number) on, so that restarts do not leave the same packs unchecked.
+    /// Checks every raw reading. Begins at position `start` modulo the pack count, so that restarts do not leave the
+    /// same packs unchecked.
     pub fn scrub_readings(&self, start: usize) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let mut packs = self.readings().blobs().pack_numbers();
@@ -72,22 +74,23 @@ impl Consensus {
         })
     }
 
-    /// How many damaged readings this process has met. When it changes, [`Self::repair_readings`] has work.
+    /// Returns the number of damaged readings that this process has detected. Call [`Self::repair_readings`] when it
+    /// changes.
     pub fn damaged_readings(&self) -> usize {
         self.readings().blobs().damaged_count()
     }
 
-    /// Has the readings that are known to be damaged, or whose pack is gone, copied again or counted as lost.
+    /// Queues damaged readings, and those whose pack is missing, to be copied again or counted as lost.
     pub fn repair_readings(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.readings().find_absent(PAUSE))
     }
 
-    /// Whether such a reading waits for its copy.
+    /// Returns whether any damaged reading is still waiting to be copied.
     pub fn readings_await_repair(&self) -> bool {
         self.readings().awaits_repair()
     }
 
-    /// Checks the newest snapshot, and says what is wrong with it.
+    /// Verifies the newest snapshot and describes any damage.
     pub fn snapshot_damage(&self) -> BoxFuture<'_, Option<String>> {
         Box::pin(async {
             let newest = || self.replica().current_snapshot().map(|(_, file)| file.path);

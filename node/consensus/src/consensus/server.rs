@@ -1,4 +1,4 @@
-//! What the other nodes ask of this one, over gRPC.
+//! The gRPC service that handles requests from peers.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -29,24 +29,25 @@ use crate::network::peers::{MESSAGE_BYTES, PIECE_BYTES};
 use crate::proposals::answer::{Answer, put_answer};
 use crate::raft_log::proposal::EncodedCommand;
 
-/// Batches of one stream that wait for their outcome at the same time.
+/// Limit per stream of forwarded proposals.
 const BATCHES: usize = 64;
-/// The longest time a forwarded batch may ask for.
+/// Upper bound on the timeout that a forwarded batch can request.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// How long the leader tries to confirm a read.
 const READ_INDEX: Duration = Duration::from_millis(800);
 
-/// The service of one node.
+/// Implements the `Raft` and `ReadingCopies` gRPC services.
 #[derive(Clone)]
 pub(crate) struct Service {
     pub(super) consensus: Consensus,
     incoming: Arc<AtomicU64>,
-    /// Places for readings that other nodes have kept here.
+    /// Limits concurrent uploads of readings from peers.
     pub(super) keeping: Arc<Semaphore>,
 }
 
 impl Consensus {
-    /// What the other nodes ask of this one, to be mounted where the node listens. Erased, so that it is compiled here alone.
+    /// Returns the peer-facing gRPC routes to mount on the node's server. They are type-erased so that only this crate
+    /// compiles them.
     pub fn routes(&self) -> Routes {
         let service = Service {
             consensus: self.clone(),
@@ -65,7 +66,7 @@ type Reply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 impl Service {
-    /// Is this call for us?
+    /// Rejects a request if this node is stopping or the request's identity headers do not match.
     pub(super) fn check<T>(&self, request: &Request<T>) -> Result<(), Status> {
         if self.consensus.stopped().is_cancelled() {
             return Err(Status::unavailable("this node is stopping"));
@@ -97,7 +98,7 @@ impl RaftService for Service {
 
     async fn append(&self, request: Request<Streaming<pb::AppendRequest>>) -> Reply<Self::AppendStream> {
         self.check(&request)?;
-        // A request that cannot be read ends the stream, as a broken connection would; the sender begins again.
+        // An undecodable request ends the stream like a broken connection, and the sender reconnects.
         let requests = stream::unfold(request.into_inner(), |mut requests| async move {
             let request = requests.message().await.ok()??;
             match messages::get_append(request) {
@@ -108,7 +109,7 @@ impl RaftService for Service {
                 }
             }
         });
-        // Shutting down has to end streams that would stay open.
+        // End the long-lived stream on shutdown.
         let stop = self.consensus.stopped().clone().cancelled_owned();
         let answers = self.consensus.raft().stream_append(requests.boxed());
         let answers = answers.map(|answer| match answer {
@@ -172,7 +173,7 @@ impl RaftService for Service {
         tokio::spawn(async move {
             let stop = consensus.stopped().clone();
             loop {
-                // A place first: a stream that is too fast waits in its own connection.
+                // Reserve a response slot before reading, to apply back-pressure to a fast sender.
                 let Ok(place) = results.clone().reserve_owned().await else {
                     break;
                 };
@@ -211,7 +212,7 @@ impl RaftService for Service {
 
     async fn get_bundles(&self, request: Request<pb::GetBundlesRequest>) -> Reply<Self::GetBundlesStream> {
         self.check(&request)?;
-        // One on its way while the next is read.
+        // Buffer one piece, so that sending overlaps with the next read.
         let (pieces, outgoing) = mpsc::channel(1);
         tokio::spawn(send_bundles(
             Arc::clone(self.consensus.replica()),

@@ -1,4 +1,4 @@
-//! How a node is doing, in numbers.
+//! Node status for monitoring.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,10 +11,10 @@ use crate::consensus::Consensus;
 use crate::proposals::stages::CommitStages;
 use crate::raft_log::types::Member;
 
-/// A node's state at one moment. Indexes are Raft indexes, sizes are entries of the decision log.
+/// A snapshot of a node's state. Indexes are Raft indexes, and sizes count decision log entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
-    /// This node.
+    /// This node's id.
     pub node: u64,
     /// The leader, if this node knows one.
     pub leader: Option<u64>,
@@ -32,37 +32,37 @@ pub struct Status {
     pub snapshot: Option<u64>,
     /// Last entry removed from the Raft log.
     pub purged: Option<u64>,
-    /// Entries of the decision log.
+    /// Number of entries in the decision log.
     pub log_size: u64,
-    /// Root of the decision log.
+    /// Merkle root of the decision log.
     pub log_root: Digest,
-    /// Entries of the decision log that the index holds: fewer while it is made again or lags behind a busy log.
+    /// Number of indexed entries. Below `log_size` while the index is being rebuilt or lags behind a busy log.
     pub indexed: u64,
     /// The oldest bundle of the decision log that this node lacks.
     pub missing_bundle: Option<u64>,
-    /// Who votes.
+    /// Voting members.
     pub voters: BTreeMap<u64, Member>,
-    /// Who only listens.
+    /// Non-voting members.
     pub learners: BTreeMap<u64, Member>,
-    /// On the leader: time since a quorum confirmed that it leads.
+    /// Leader only: time since a quorum last acknowledged it.
     pub quorum_age: Option<Duration>,
-    /// On the leader: last index known to be on each other node.
+    /// Leader only: the highest index known to be replicated to each peer.
     pub matched: BTreeMap<u64, Option<u64>>,
     /// Bytes of the Raft log on disk.
     pub raft_bytes: u64,
     /// Bytes of the index store on disk.
     pub index_bytes: u64,
-    /// Why the node has to stop, once it has to.
+    /// The fatal error that requires the node to stop, if any.
     pub fatal: Option<String>,
 }
 
 impl Consensus {
-    /// Where the time of the commits went that this node led.
+    /// Returns the latency of each commit stage, measured while this node was the leader.
     pub fn commit_stages(&self) -> CommitStages {
         self.proposer().appender.meters.read()
     }
 
-    /// How this node is doing.
+    /// Returns this node's current status.
     pub fn status(&self) -> Status {
         let view = self.view();
         let metrics = self.raft().metrics().borrow_watched().clone();

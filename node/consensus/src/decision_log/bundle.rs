@@ -1,13 +1,13 @@
-//! One file of the decision log: 4096 leaves in a row, the same bytes on every replica.
+//! The bundle format: a file of 4096 consecutive decision log leaves, byte-identical on every replica.
 //!
 //! ```text
 //! "PTLB"  u8 format 2  u16 group  u64 number  u32 leaves
 //! 16 x (u32 length of the page, 32 bytes Merkle root of the page)
 //! 16 pages of 256 x (u32 length, bytes)
 //! ```
-//! Integers are big-endian. Leaves are `number * 4096 ..`. A page is read and checked by itself: its leaves have the root
-//! in the head, and the roots in the head have the root of the bundle, which everyone knows from the log's own tree. So every
-//! byte of the file is covered, and there is no checksum besides.
+//! Integers are big-endian. The first leaf is entry `number * 4096`. Each page can be read and verified on its own: its
+//! leaves hash to the page root in the header, and the page roots hash to the bundle root, which is known from the
+//! log's Merkle tree. This covers every byte of the file, so there is no separate checksum.
 
 use std::io;
 
@@ -21,13 +21,10 @@ use crate::decision_log::merkle;
 use crate::raft_log::types::GROUP;
 use crate::storage::encoding::{get_bytes, invalid, short};
 
-/// Leaves in a bundle.
 pub(crate) const LEAVES: u64 = 4096;
-/// Leaves in a page.
 pub(crate) const PAGE: u64 = 256;
-/// The largest file, bytes.
 pub(crate) const FILE_BYTES: u64 = HEADER_BYTES as u64 + LEAVES * (4 + LEAF_MAX as u64);
-/// How much of a file [`BundleHeader::decode`] needs.
+/// Number of bytes that [`BundleHeader::decode`] needs.
 pub(crate) const HEADER_BYTES: usize = FIXED + PAGES * (4 + 32);
 
 const PAGES: usize = (LEAVES / PAGE) as usize;
@@ -35,7 +32,7 @@ const FIXED: usize = 4 + 1 + 2 + 8 + 4;
 const MAGIC: &[u8; 4] = b"PTLB";
 const FORMAT: u8 = 2;
 
-/// A bundle as it stands in its file.
+/// An encoded bundle.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Bundle {
     pub(crate) number: u64,
@@ -44,7 +41,7 @@ pub(crate) struct Bundle {
     pub(crate) file: Bytes,
 }
 
-/// A leaf of the log with its hash, which apply needed already.
+/// A leaf with the hash that was computed when its command was applied.
 #[derive(Debug, Clone)]
 pub(crate) struct HashedLeaf {
     pub(crate) bytes: Bytes,
@@ -59,10 +56,11 @@ impl From<Bytes> for HashedLeaf {
 }
 
 impl HashedLeaf {
-    /// What apply has just added to the log. They share one piece of memory.
+    /// Splits newly applied leaves into individual values that share one allocation.
     pub(crate) fn each(leaves: Leaves) -> impl Iterator<Item = Self> {
         let (mut bytes, ends) = leaves.into_parts();
-        // Leaves stay in memory for long. Those of a batch that was asked before must not keep the room for all of it.
+        // Leaves stay in memory for a long time, so release unused capacity, such as that left by a batch of duplicate
+        // requests.
         if bytes.len() < bytes.capacity() / 2 {
             bytes.shrink_to_fit();
         }
@@ -75,7 +73,7 @@ impl HashedLeaf {
     }
 }
 
-/// What stands at the beginning of the file: where the pages are, and their roots.
+/// The header of a bundle file, with the length and Merkle root of each page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BundleHeader {
     /// Merkle root of all leaves.
@@ -84,7 +82,7 @@ pub(crate) struct BundleHeader {
 }
 
 impl Bundle {
-    /// Hashes leaves and writes them into a file. There must be exactly [`LEAVES`].
+    /// Hashes and encodes exactly [`BUNDLE_LEAVES`] leaves.
     pub(crate) fn of(number: u64, leaves: &[Bytes]) -> Self {
         let hashes = leaf_hashes(&leaves.iter().map(Bytes::as_ref).collect::<Vec<_>>());
         let both = leaves.iter().cloned().zip(hashes);
@@ -92,10 +90,10 @@ impl Bundle {
         Self::of_hashed(number, &hashed, &mut BytesMut::new())
     }
 
-    /// Writes leaves into a file. There must be exactly [`LEAVES`]. The file is in `memory`, which is used again when the bundle is
-    /// dropped: fresh memory of this size costs as much as what is written into it.
+    /// Encodes exactly [`BUNDLE_LEAVES`] leaves into `buffer`. The allocation can be reused once the bundle is dropped,
+    /// which matters because allocating this much memory costs as much as filling it.
     pub(crate) fn of_hashed(number: u64, leaves: &[HashedLeaf], memory: &mut BytesMut) -> Self {
-        assert_eq!(leaves.len() as u64, LEAVES, "a bundle is full");
+        assert_eq!(leaves.len() as u64, LEAVES, "a bundle must be full");
         let size: usize = leaves.iter().map(|leaf| 4 + leaf.bytes.len()).sum();
         let out = memory;
         out.reserve(HEADER_BYTES + size);
@@ -123,7 +121,7 @@ impl Bundle {
         }
     }
 
-    /// Takes a file from elsewhere when it is, to the last byte, the bundle with this root.
+    /// Verifies every byte of an untrusted file against the expected bundle number and root.
     pub(crate) fn checked(number: u64, root: Digest, file: Bytes) -> io::Result<Self> {
         let head = BundleHeader::decode(number, &file)?;
         if head.root != root {
@@ -131,7 +129,7 @@ impl Bundle {
         }
         if file.len() as u64 != head.file_bytes() {
             return Err(invalid(format!(
-                "it has {} bytes, its head says {}",
+                "it has {} bytes, but its header specifies {}",
                 file.len(),
                 head.file_bytes()
             )));
@@ -150,25 +148,24 @@ impl Bundle {
         Ok(Bundle { number, root, file })
     }
 
-    /// All leaves. They share the memory of the file.
+    /// Returns all leaves as zero-copy slices of the file.
     pub(crate) fn leaves(&self) -> io::Result<Vec<Bytes>> {
         let mut rest = self.file.slice(HEADER_BYTES..);
         (0..LEAVES).map(|_| get_bytes(&mut rest)).collect()
     }
 
-    /// Name of the file.
     pub(crate) fn file_name(number: u64) -> String {
         format!("{number:020}.bundle")
     }
 
-    /// Number from the name of a file.
+    /// Parses the bundle number from a file name.
     pub(crate) fn number_of(name: &str) -> Option<u64> {
         name.strip_suffix(".bundle")?.parse().ok()
     }
 }
 
 impl BundleHeader {
-    /// Reads the beginning of a file, at least [`HEADER_BYTES`] of it.
+    /// Decodes the first [`HEADER_BYTES`] of a bundle file.
     pub(crate) fn decode(number: u64, file: &[u8]) -> io::Result<Self> {
         let mut rest = file.get(..HEADER_BYTES).ok_or_else(|| invalid("the file is cut off"))?;
         if &rest[..4] != MAGIC {
@@ -206,13 +203,13 @@ impl BundleHeader {
         })
     }
 
-    /// Offset and length in bytes of a page.
+    /// Returns a page's offset and length in bytes.
     pub(crate) fn place(&self, index: usize) -> (u64, usize) {
         let before: u64 = self.pages[..index].iter().map(|(length, _)| u64::from(*length)).sum();
         (HEADER_BYTES as u64 + before, self.pages[index].0 as usize)
     }
 
-    /// The leaves of a page from its bytes, when they are what the head says.
+    /// Decodes a page's leaves and verifies them against the page root.
     pub(crate) fn page(&self, index: usize, bytes: Bytes) -> io::Result<Vec<Bytes>> {
         let mut rest = bytes;
         let mut leaves = Vec::with_capacity(PAGE as usize);
@@ -223,10 +220,10 @@ impl BundleHeader {
         Ok(leaves)
     }
 
-    /// The error of a bundle whose root is not the one that the log has in its place.
+    /// Returns the error for a bundle whose root does not match the log's Merkle tree.
     pub(crate) fn foreign(&self, wanted: &Digest) -> io::Error {
         invalid(format!(
-            "its root is {}, that of the log in this place is {wanted}",
+            "its root is {}, but the log expects {wanted}",
             self.root
         ))
     }
@@ -237,7 +234,7 @@ impl BundleHeader {
         }
         if root_of(leaf_hashes(leaves)) != self.pages[index].1 {
             return Err(invalid(format!(
-                "the leaves of page {index} do not have the root in the head"
+                "the leaves of page {index} do not have the root recorded in the header"
             )));
         }
         Ok(())

@@ -1,7 +1,7 @@
-//! The folder of full bundles: which are here, what root each has, and reading their pages.
+//! On-disk storage of full bundles. Tracks their presence and Merkle roots, and reads their pages.
 //!
-//! The roots of all full bundles are kept in memory, 32 bytes for 4096 leaves. They come from the snapshot and from apply,
-//! never from the files, so that a file is believed only when it has the root that this replica's own ledger vouches for.
+//! The roots of all full bundles are held in memory (32 bytes per 4096 leaves). They come from snapshots and applied
+//! entries, never from the files, so every file is verified against this replica's own ledger.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -16,10 +16,9 @@ use crate::storage::disk::{Disk, temporary_name};
 use crate::storage::encoding::invalid;
 use crate::storage::remedy::remedy;
 
-/// Pages kept for readers.
 const CACHED: usize = 64;
 
-/// The folder.
+/// A directory of bundle files with a page cache.
 #[derive(Debug)]
 pub(crate) struct BundleStore {
     disk: Arc<dyn Disk>,
@@ -32,16 +31,16 @@ pub(crate) struct BundleStore {
 struct Inventory {
     /// Root of each full bundle, by number.
     roots: Vec<Digest>,
-    /// Numbers of the files.
+    /// Numbers of the bundles on disk.
     present: BTreeSet<u64>,
-    /// All bundles below are present; where the search for a missing one begins.
+    /// All bundles below this number are present, so the search for missing bundles starts here.
     whole: u64,
-    /// What is wrong with each bundle whose last read failed.
+    /// A description of the fault for each bundle whose last read failed.
     faults: BTreeMap<u64, String>,
 }
 
 impl BundleStore {
-    /// Lists the folder and reads nothing: that bundles are whole is seen when they are read.
+    /// Lists the directory without reading any file. Bundles are verified when they are read.
     pub(crate) fn open(disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
         let present = disk
             .list(&folder)?
@@ -60,30 +59,30 @@ impl BundleStore {
     }
 
     fn inventory(&self) -> MutexGuard<'_, Inventory> {
-        // Every change is a few steps that cannot panic half way.
+        // Poisoning can be ignored, because no update can panic halfway.
         self.inventory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How many bundles are full and have been written or are missing: the number of the next one to write.
+    /// Returns the number of written or missing full bundles, which is also the number of the next bundle to write.
     pub(crate) fn count(&self) -> u64 {
         self.inventory().roots.len() as u64
     }
 
-    /// Replaces the roots by those of a snapshot.
+    /// Replaces the roots with those from a snapshot.
     pub(crate) fn reset(&self, roots: Vec<Digest>) {
         let mut inventory = self.inventory();
         inventory.roots = roots;
         inventory.whole = 0;
     }
 
-    /// The roots of the first bundles; fewer when there are fewer.
+    /// Returns the roots of up to `count` bundles, starting at bundle 0.
     pub(crate) fn roots(&self, count: u64) -> Vec<Digest> {
         let inventory = self.inventory();
         let count = inventory.roots.len().min(count as usize);
         inventory.roots[..count].to_vec()
     }
 
-    /// The root of a full bundle.
+    /// Returns the root of a full bundle.
     pub(crate) fn root(&self, number: u64) -> Option<Digest> {
         self.inventory().roots.get(number as usize).copied()
     }
@@ -92,7 +91,7 @@ impl BundleStore {
         self.inventory().present.contains(&number)
     }
 
-    /// The first bundles that should be here and are not, without a gap between them, at most `max`.
+    /// Returns the first contiguous range of missing bundles, limited to `max` bundles.
     pub(crate) fn missing(&self, max: u64) -> std::ops::Range<u64> {
         let mut inventory = self.inventory();
         let count = inventory.roots.len() as u64;
@@ -104,15 +103,15 @@ impl BundleStore {
         first..end.min(count).min(first.saturating_add(max))
     }
 
-    /// How many bundles should be here and are not.
+    /// Returns the number of known bundles that are not on disk.
     pub(crate) fn missing_count(&self) -> u64 {
         let inventory = self.inventory();
         let count = inventory.roots.len() as u64;
         count - inventory.present.range(..count).count() as u64
     }
 
-    /// Takes note that the next bundles, whose files are durable, have these roots. Those that a snapshot brought meanwhile
-    /// are known already.
+    /// Appends the roots of newly durable bundles, skipping any that a concurrently installed snapshot has already
+    /// added.
     pub(crate) fn grow(&self, written: &[(u64, Digest)]) {
         let mut inventory = self.inventory();
         for (number, root) in written {
@@ -122,13 +121,14 @@ impl BundleStore {
         }
     }
 
-    /// Makes files durable together: one sync for each and one for the folder. Those that are here stay as they are.
+    /// Writes bundles durably, with one sync per file and one for the directory. Skips bundles that are already
+    /// present.
     pub(crate) fn write(&self, bundles: &[Bundle]) -> io::Result<()> {
         let mut temporary = Vec::new();
         let written = self.write_all(bundles, &mut temporary);
         if written.is_err() {
             for file in temporary {
-                // What cannot be removed now is removed at the next start.
+                // Best effort: leftover files are removed at the next startup.
                 let _ = self.disk.remove(&file);
             }
         }
@@ -151,7 +151,7 @@ impl BundleStore {
             open.push(file);
             finals.push((bundle.number, path));
         }
-        // Written first and synced then, so that the disk has them all at once.
+        // Sync only after all files are written, so that the disk can flush them together.
         for (file, (_, path)) in open.iter_mut().zip(&finals) {
             file.sync().map_err(failed(path))?;
         }
@@ -168,12 +168,12 @@ impl BundleStore {
         Ok(())
     }
 
-    /// The root that a bundle which is here has by its own head.
+    /// Returns a stored bundle's root according to its file header.
     pub(crate) fn root_on_disk(&self, number: u64) -> io::Result<Digest> {
         self.head(number).map(|head| head.root)
     }
 
-    /// The leaves of the page in which a leaf is. Its bundle must be here.
+    /// Returns the page that contains entry `leaf`. Its bundle must be present.
     pub(crate) fn page_of(&self, leaf: u64) -> io::Result<Arc<Vec<Bytes>>> {
         let page = leaf / PAGE;
         let cache = || self.cache.lock().unwrap_or_else(PoisonError::into_inner);
@@ -206,7 +206,7 @@ impl BundleStore {
         Ok(leaves)
     }
 
-    /// The whole file of a bundle, as it is on disk: whoever gets it checks it. `None` when it is not here.
+    /// Reads a bundle file, or returns `None` if it is not present. The caller must verify the content.
     pub(crate) fn file(&self, number: u64) -> io::Result<Option<Bytes>> {
         if !self.holds(number) {
             return Ok(None);
@@ -219,7 +219,7 @@ impl BundleStore {
         Ok(Some(bytes.into()))
     }
 
-    /// Reads a bundle that is here to its last byte and compares it with the root that the log has in its place.
+    /// Reads a whole bundle and verifies it against the `expected` root.
     pub(crate) fn verify(&self, number: u64, wanted: Digest) -> io::Result<Bundle> {
         let file = self.file(number)?.ok_or_else(|| {
             invalid(format!(
@@ -230,7 +230,7 @@ impl BundleStore {
         Bundle::checked(number, wanted, file).map_err(|error| self.damaged(number, &error))
     }
 
-    /// Records what is wrong with a bundle, or that it is intact.
+    /// Records or clears a bundle's fault.
     pub(crate) fn set_fault(&self, number: u64, fault: Option<String>) {
         match fault {
             Some(fault) => self.inventory().faults.insert(number, fault),
@@ -238,7 +238,7 @@ impl BundleStore {
         };
     }
 
-    /// The first bundle that is known to be damaged or gone, and a description with its file name.
+    /// Returns the first bundle known to be damaged or missing, with a description that includes its file name.
     pub(crate) fn first_fault(&self) -> Option<(u64, String)> {
         let inventory = self.inventory();
         let (number, fault) = inventory.faults.first_key_value()?;
@@ -268,7 +268,7 @@ impl BundleStore {
     }
 }
 
-/// An error of the file system that says which file and what to look at.
+/// Adds the file path and a remedy to an I/O error.
 fn named(error: &io::Error, what: &str, path: &Path) -> io::Error {
     io::Error::new(
         error.kind(),
@@ -331,7 +331,7 @@ mod tests {
             (&whole[..HEADER_BYTES + 100], "bytes left"),
             (&whole[..100], "cut off"),
             (&[][..], "cut off"),
-            (&foreign[..], "that of the log in this place"),
+            (&foreign[..], "but the log expects"),
             (
                 &std::fs::read(open(folder.path(), StdDisk).path(0)).unwrap()[..],
                 "bundle 0, not 1",

@@ -1,4 +1,4 @@
-//! The newest leaves, decoded once for all the projections of a node.
+//! Caches the newest decoded leaves, so that a node's projections do not each decode them.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -23,10 +23,10 @@ impl Default for LeafCache {
 }
 
 impl LeafCache {
-    /// The leaf of an entry, whose canonical bytes these are.
+    /// Decodes `bytes`, the canonical bytes of `entry`, or returns the cached leaf.
     ///
     /// # Errors
-    /// If the bytes are no leaf that this program knows.
+    /// Fails if this binary cannot decode the bytes as a leaf.
     pub fn decode(&self, entry: u64, bytes: &[u8]) -> Result<Arc<Leaf>, CodecError> {
         let slot = (entry % SLOTS as u64) as usize;
         if let Some((cached, leaf)) = &self.slots()[slot]

@@ -1,15 +1,15 @@
-//! How fast the decision log grows: beside a busy log there is no time to spare for what can wait.
+//! Measures the decision log's growth rate, so that background work can back off under load.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A log that grows by this many entries a second is busy.
+/// Above this rate, the log counts as busy.
 const BUSY: f64 = 1500.0;
-/// A shorter time says nothing.
+/// Shorter intervals give no meaningful rate, and are rounded up to this value.
 const SPAN: Duration = Duration::from_millis(50);
 
-/// Looks at the log from time to time.
+/// Estimates the log's growth rate from periodic samples of its size.
 #[derive(Debug)]
 pub struct LogLoad {
     size: u64,
@@ -23,7 +23,7 @@ impl LogLoad {
         Self { size, since }
     }
 
-    /// Was the log busy since the last look?
+    /// Records the current log size and returns whether the log was busy since the previous sample.
     pub fn busy(&mut self, size: u64) -> bool {
         let last = std::mem::replace(self, Self::new(size));
         let grown = size.saturating_sub(last.size) as f64;
@@ -42,7 +42,7 @@ mod tests {
         assert!(!load.busy(1000 + 2 * BUSY as u64));
         tokio::time::advance(Duration::from_secs(2)).await;
         assert!(load.busy(1000 + 4 * BUSY as u64 + 1));
-        // A look right after another one takes a handful of entries for no rate at all.
+        // A few entries between back-to-back samples must not count as a high rate.
         assert!(!load.busy(1000 + 4 * BUSY as u64 + 20));
         tokio::time::advance(Duration::from_secs(2)).await;
         assert!(!load.busy(500), "a snapshot of another ledger was installed");

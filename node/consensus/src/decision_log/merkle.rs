@@ -1,13 +1,14 @@
-//! The tree of RFC 6962 over hashes of equal subtrees.
+//! RFC 6962 Merkle trees, computed from the hashes of equally sized subtrees.
 //!
-//! A page of 256 leaves and a bundle of 4096 are whole subtrees, so the log's tree is also a tree over one hash for each
-//! bundle (the last one for what is not a full bundle yet), and a bundle's over one for each page.
+//! Pages (256 leaves) and bundles (4096 leaves) are complete subtrees. The log's root can therefore be computed from
+//! one hash per bundle, including a final partial bundle, and a bundle's root from one hash per page.
 
 use bytes::Bytes;
 use portcullis_domain::id::Digest;
 use portcullis_domain::merkle::{leaf_hash, node_hash, root_of};
 
-/// Root over hashes that are already hashes of leaves or of equal subtrees. The empty tree has SHA-256 of nothing.
+/// Returns the root over leaf hashes, or over the roots of equally sized subtrees. An empty tree's root is the SHA-256
+/// of empty input.
 pub(crate) fn root(hashes: &[Digest]) -> Digest {
     match hashes {
         [] => Digest::of(&[]),
@@ -19,7 +20,7 @@ pub(crate) fn root(hashes: &[Digest]) -> Digest {
     }
 }
 
-/// Root of a decision log: full bundles by their roots, then the leaves that are not in one yet.
+/// Returns a decision log's root, given the roots of its full bundles and the leaves that follow them.
 pub(crate) fn log_root(bundles: &[Digest], open: &[Bytes]) -> Digest {
     if open.is_empty() {
         return root(bundles);
@@ -29,7 +30,7 @@ pub(crate) fn log_root(bundles: &[Digest], open: &[Bytes]) -> Digest {
     root(&hashes)
 }
 
-/// What is hashed with the one of this number on its way to the root, and whether it stands to the left of it.
+/// Returns the inclusion path of `hashes[index]`: the sibling hashes from leaf to root, with `true` for a left sibling.
 pub(crate) fn path(hashes: &[Digest], number: usize) -> Vec<(bool, Digest)> {
     if hashes.len() < 2 {
         return Vec::new();
@@ -43,7 +44,7 @@ pub(crate) fn path(hashes: &[Digest], number: usize) -> Vec<(bool, Digest)> {
     path
 }
 
-/// The largest power of two below `count`, which is at least 2.
+/// Returns the largest power of two below `count`. Requires `count >= 2`.
 fn split(count: usize) -> usize {
     count.next_power_of_two() / 2
 }

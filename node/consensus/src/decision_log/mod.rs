@@ -1,17 +1,17 @@
-//! The decision log of one replica: the newest leaves in memory, full bundles in files that never change.
+//! A replica's decision log. The newest leaves are in memory, and full bundles are in immutable files.
 //!
-//! Leaves come from apply, in order. A writer task makes each full bundle durable; until then the Raft log (and the tail
-//! inside a snapshot) still has what its leaves are made from. A replica that was brought up by a snapshot lacks older
-//! bundles; it knows which and what roots they have, and they are fetched (see [`crate::catch_up::fetch`]).
+//! The state machine appends leaves in order, and a writer task persists each full bundle. Until then, the leaves can
+//! be recovered from the Raft log and the tail stored in the snapshot. After a snapshot install, a replica has the
+//! roots of older bundles but may lack their files, which [`crate::catch_up::fetch`] downloads.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `mod` | the newest leaves, the writer of bundles, reading any leaf that is here |
-//! | `bundle` | a file of 4096 leaves |
-//! | `bundle_store` | the folder of them |
-//! | `merkle` | the tree over leaves, pages and bundles |
-//! | `leaf_cache` | the newest leaves, decoded |
-//! | `load` | whether the log grows so fast that other work has to wait |
+//! | `mod` | in-memory tail, bundle writer and local reads |
+//! | `bundle` | file format for 4096 leaves |
+//! | `bundle_store` | directory of bundle files |
+//! | `merkle` | Merkle tree over leaves, pages and bundles |
+//! | `leaf_cache` | cache of the newest decoded leaves |
+//! | `load` | growth rate, for throttling background work |
 
 pub(crate) mod bundle;
 pub(crate) mod bundle_store;
@@ -36,28 +36,28 @@ use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
-/// Leaves kept in memory for those who follow the log closely.
+/// Number of leaves retained in memory for readers that tail the log.
 const RECENT: usize = 4096;
-/// Leaves that may wait for the writer before apply has to wait.
+/// The state machine waits when the bundle writer is this far behind.
 const UNWRITTEN: u64 = 64 * 1024;
-/// Bundles that one round of the writer makes durable together.
+/// Maximum number of bundles that are written and synced together.
 const ROUND: usize = 4;
-/// The most bytes that one read returns, beyond its first leaf.
+/// Size limit for one read. The first leaf is always returned, even if it is larger.
 const READ_BYTES: usize = 1 << 20;
 
-/// Leaves in a row with the number of each.
+/// Consecutive leaves with their entry numbers.
 pub(crate) type Leaves = Vec<(u64, Bytes)>;
 
-/// What a read of the log found.
+/// The result of a local read.
 #[derive(Debug)]
 pub(crate) enum FoundLeaves {
-    /// Leaves from the place that was asked for; none when that place is the end.
+    /// Leaves starting at the requested entry. Empty at the end of the log.
     Here(Leaves),
-    /// The place is in a bundle that this replica does not have yet.
+    /// The requested entry is in this bundle, which has not been fetched yet.
     InMissingBundle(u64),
 }
 
-/// The log. Shared by apply, the writer and all readers.
+/// The decision log, shared by the state machine, the bundle writer and all readers.
 #[derive(Debug)]
 pub(crate) struct DecisionLog {
     pub(crate) bundles: BundleStore,
@@ -66,16 +66,15 @@ pub(crate) struct DecisionLog {
     written: watch::Sender<WriterProgress>,
 }
 
-/// How far the writer is.
 #[derive(Debug, Default)]
 struct WriterProgress {
-    /// Number of the next bundle to write: all before it are durable here or missing.
+    /// Number of the next bundle to write. Earlier bundles are either durable or waiting to be fetched.
     next: u64,
-    /// Why nothing more will be written, once that is so.
+    /// Set once the writer has exited.
     ended: Option<String>,
 }
 
-/// Tells those who wait that the writer has ended, however it ends.
+/// Notifies waiters when the writer exits for any reason.
 struct WriterGuard<'a>(&'a DecisionLog);
 
 impl Drop for WriterGuard<'_> {
@@ -86,7 +85,7 @@ impl Drop for WriterGuard<'_> {
 
 #[derive(Debug, Default)]
 struct Tail {
-    /// Number of the first of `leaves`; always the first of a bundle.
+    /// Entry number of `leaves[0]`, always at a bundle boundary.
     first: u64,
     leaves: VecDeque<HashedLeaf>,
 }
@@ -102,13 +101,13 @@ impl Tail {
     }
 }
 
-/// Size and root of the log that a ledger has written.
+/// Returns the size and Merkle root of a ledger's log.
 pub(crate) fn head_of(ledger: &Ledger) -> (u64, Digest) {
     (ledger.log().size(), ledger.log().root())
 }
 
 impl DecisionLog {
-    /// Opens the folder; the log is empty until [`DecisionLog::install`] or appends say what it holds.
+    /// Opens the bundle directory. The log is empty until [`DecisionLog::install`] or `append` is called.
     pub(crate) fn open(disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
         Ok(DecisionLog {
             bundles: BundleStore::open(disk, folder)?,
@@ -119,7 +118,7 @@ impl DecisionLog {
     }
 
     fn tail(&self) -> MutexGuard<'_, Tail> {
-        // Every change of the state is a few steps that cannot panic half way.
+        // Poisoning can be ignored, because no update can panic halfway.
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -128,7 +127,7 @@ impl DecisionLog {
         self.tail().size()
     }
 
-    /// The leaves that are not in a full bundle, for a snapshot.
+    /// Returns the leaves after the last full bundle, for inclusion in a snapshot.
     pub(crate) fn open_leaves(&self) -> Vec<Bytes> {
         let tail = self.tail();
         let from = tail.size() / LEAVES * LEAVES;
@@ -136,7 +135,7 @@ impl DecisionLog {
         leaves.map(|leaf| leaf.bytes.clone()).collect()
     }
 
-    /// Puts the log where a snapshot says it is: the roots of all full bundles, and the leaves after them.
+    /// Resets the log to a snapshot's state: the roots of all full bundles, and the leaves that follow them.
     pub(crate) fn install(&self, roots: Vec<Digest>, open: Vec<Bytes>) -> io::Result<()> {
         if open.len() as u64 >= LEAVES {
             return Err(invalid(format!(
@@ -156,7 +155,7 @@ impl DecisionLog {
         Ok(())
     }
 
-    /// Adds the next leaves.
+    /// Appends leaves, and wakes the writer if a bundle is now full.
     pub(crate) fn append(&self, leaves: impl IntoIterator<Item = HashedLeaf>) {
         let mut tail = self.tail();
         let full = tail.size() / LEAVES;
@@ -167,12 +166,12 @@ impl DecisionLog {
         }
     }
 
-    /// Waits while too many leaves are not in durable bundles yet. An error when the writer has ended.
+    /// Waits until fewer than `MAX_UNWRITTEN_LEAVES` leaves are unwritten. Fails if the writer exits first.
     pub(crate) async fn wait_for_writer(&self) -> io::Result<()> {
         self.reached(|next| self.size() < next * LEAVES + UNWRITTEN).await
     }
 
-    /// Waits until all bundles below `number` are durable here, or known to be missing. An error when the writer has ended.
+    /// Waits until all bundles below `number` are durable or known to be missing. Fails if the writer exits first.
     pub(crate) async fn durable(&self, number: u64) -> io::Result<()> {
         self.reached(|next| next >= number).await
     }
@@ -185,19 +184,19 @@ impl DecisionLog {
             .await
             .map_err(io::Error::other)?;
         match &now.ended {
-            Some(why) if !enough(now.next) => Err(io::Error::other(format!("the decision log is not written: {why}"))),
+            Some(why) if !enough(now.next) => Err(io::Error::other(format!("the decision log cannot be written: {why}"))),
             _ => Ok(()),
         }
     }
 
-    /// The first reason stays.
+    /// Records that the writer has exited. The first reason wins.
     fn end(&self, why: &str) {
         self.written.send_modify(|written| {
             written.ended.get_or_insert_with(|| why.to_owned());
         });
     }
 
-    /// Writes full bundles until stopped. An error is final for the node.
+    /// Writes full bundles until `stop` is cancelled. An error is fatal for the node.
     pub(crate) async fn write_bundles(self: Arc<Self>, blocking: Blocking, stop: CancellationToken) -> io::Result<()> {
         self.written.send_modify(|written| written.ended = None);
         let _writing = WriterGuard(&self);
@@ -236,17 +235,17 @@ impl DecisionLog {
             .collect()
     }
 
-    /// Returns the memory for the next round.
+    /// Writes a batch of bundles and trims the in-memory tail. Returns `buffer` for reuse.
     fn write(&self, round: Vec<(u64, Vec<HashedLeaf>)>, mut memory: BytesMut) -> io::Result<BytesMut> {
         let bundles: Vec<Bundle> = round
             .into_iter()
             .map(|(number, leaves)| Bundle::of_hashed(number, &leaves, &mut memory))
             .collect();
         for bundle in bundles.iter().filter(|bundle| self.bundles.holds(bundle.number)) {
-            // Written before the last restart and now made again by replay: it must be the same.
+            // Replay has regenerated a bundle that was written before the restart. The two must match.
             if self.bundles.root_on_disk(bundle.number)? != bundle.root {
                 return Err(invalid(format!(
-                    "{} is not what the replay of the Raft log gives: this replica differs from what it was before; remove \
+                    "{} does not match the replayed Raft log: this replica differs from its earlier state; remove \
                      this node from the cluster and add a new one with a new id",
                     self.bundles.path(bundle.number).display()
                 )));
@@ -270,7 +269,7 @@ impl DecisionLog {
         Ok(memory)
     }
 
-    /// Up to `max` leaves from `from`. Reads a file when they are old, so this can block.
+    /// Reads up to `max` leaves starting at `from`. Blocks on disk I/O if they are no longer in memory.
     pub(crate) fn read(&self, from: u64, max: usize) -> io::Result<FoundLeaves> {
         {
             let tail = self.tail();
@@ -291,7 +290,7 @@ impl DecisionLog {
         Ok(FoundLeaves::Here(numbered(from, leaves.take(max).cloned())))
     }
 
-    /// Is there no need to touch the disk for it?
+    /// Returns whether a read starting at `from` needs no disk access.
     pub(crate) fn in_memory(&self, from: u64) -> bool {
         from >= self.tail().first
     }
@@ -355,7 +354,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let log = open(folder.path());
         fill(&log, 20_000).await;
-        assert!(log.tail().first > 0, "old leaves left the memory");
+        assert!(log.tail().first > 0, "old leaves should be evicted");
         assert!(!log.in_memory(0) && log.in_memory(19_999));
         assert_eq!(read_everything(&log), 20_000);
     }
@@ -375,7 +374,7 @@ mod tests {
             .await
             .unwrap_err();
         assert!(error.to_string().contains("differs"), "{error}");
-        // Who waits for the writer learns it.
+        // Waiters receive the writer's error.
         let error = other.durable(1).await.unwrap_err();
         assert!(error.to_string().contains("differs"), "{error}");
         assert!(other.wait_for_writer().await.is_ok());

@@ -85,7 +85,7 @@ impl PostingLists {
                 let open = match self.open.entry(no) {
                     std::collections::hash_map::Entry::Occupied(known) => known.into_mut(),
                     std::collections::hash_map::Entry::Vacant(place) => {
-                        // Its visit may have ended, and then nothing else would evict it.
+                        // A report can arrive after the inspection has closed, and no later event would evict its list.
                         closed.extend(matches!(leaf.event, Event::Reported { .. }).then_some(no));
                         place.insert(OpenPostingList::load(store, no, opens)?)
                     }
@@ -154,13 +154,13 @@ mod tests {
 
     /// `cargo test -p portcullis-consensus --lib a_million_inspections -- --ignored --nocapture`
     #[test]
-    #[ignore = "manual: a measurement of minutes: making the index of a million closed inspections, its size, opening it again"]
+    #[ignore = "manual: takes minutes; measures build time, size and reopen time of an index of a million inspections"]
     fn a_million_inspections_of_ten_entries() {
         use crate::index::sled_store::SledStore;
 
         const COUNT: u64 = 1_000_000;
         const EACH: u64 = 10;
-        /// Inspections that are open at a time.
+        /// Number of inspections that are open at the same time.
         const OPEN: u64 = 500;
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
@@ -187,7 +187,7 @@ mod tests {
             next = until;
         }
         eprintln!(
-            "{} entries in {:.0} s ({:.0} s of it for the leaves), {} MB on disk, {} courses in memory",
+            "{} entries in {:.0} s ({:.0} s of it for the leaves), {} MB on disk, {} posting lists in memory",
             COUNT * EACH,
             started.elapsed().as_secs_f64(),
             (started.elapsed() - making).as_secs_f64(),
@@ -250,7 +250,6 @@ mod tests {
             leaf.bytes().into()
         }
 
-        /// Resident memory of this process, bytes.
         pub(super) fn resident() -> usize {
             let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
             statm.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096

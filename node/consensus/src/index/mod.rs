@@ -1,14 +1,14 @@
-//! Keeps the index store up to date by following the decision log from where the store was left.
+//! Maintains the index store by following the decision log from the last indexed entry.
 //!
-//! Neither start nor apply waits for it: the store is opened in the background, and what it holds is always a prefix of the
-//! log, so a lost store is made again by the same loop, from number 0.
+//! Indexing runs in the background and delays neither startup nor the state machine. The store always covers a prefix
+//! of the log, so the same loop rebuilds a lost store from entry 0.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `mod` | following the log |
-//! | `by_inspection` | the entries about each inspection |
-//! | `state_store` | the seam to the store, and its keys |
-//! | `sled_store` | the store on sled |
+//! | `mod` | the indexing loop |
+//! | `by_inspection` | posting lists of each inspection's entries |
+//! | `state_store` | the storage trait and key layout |
+//! | `sled_store` | the sled implementation |
 
 pub(crate) mod by_inspection;
 #[allow(clippy::disallowed_methods, reason = "sled does its own I/O")]
@@ -39,30 +39,30 @@ use crate::state::replay_check::check_replay;
 use crate::state::replica::Replica;
 use crate::storage::remedy::remedy;
 
-/// Entries in one batch. While the store is made again most inspections open and close within one, and are written once.
+/// Large enough that, during a rebuild, most inspections open and close within one batch and are written only once.
 const BATCH: usize = 4 * 1024;
-/// Entries asked for at once.
 const READ: usize = 1024;
-/// Time between batches, unless somebody waits: a batch costs wake-ups of several threads, a few entries more cost little.
+/// Pause between batches, unless a query is waiting. Each batch wakes several threads, whereas extra entries in a batch
+/// are cheap.
 const REST: Duration = Duration::from_millis(50);
-/// Beside a busy log the index lags, and catches up in the next lull or when somebody asks it something: entries in one batch
-/// then, and how many times as long as the batch took it rests after it.
+/// While the log is busy, the indexer uses smaller batches and pauses for `BUSY_PAUSE_FACTOR` times each batch's
+/// duration. It catches up when the load drops or a query arrives.
 const BUSY_BATCH: usize = 1024;
 const BUSY_REST: u32 = 100;
-/// The longest rest: a batch that the disk held up says nothing about the machine.
+/// Caps the pause, because a batch may have been slowed by a disk stall rather than by load.
 const REST_MAX: Duration = Duration::from_secs(3);
-/// The store is made durable after this time or this many entries.
+/// The store is flushed after this time or after `FLUSH_ENTRIES` entries, whichever comes first.
 const FLUSH_AFTER: Duration = Duration::from_millis(500);
 const FLUSH_ENTRIES: u64 = 10_000;
-/// Pause before entries that could not be had are asked for again.
+/// Delay before retrying a read of unavailable entries.
 const RETRY: Duration = Duration::from_millis(500);
-/// How long a question waits for the index to catch up.
+/// How long a query waits for the index to catch up.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Opens a store of indexes in a folder. Blocks.
+/// A blocking function that opens an index store in a directory.
 pub type OpenStore = Arc<dyn Fn(&Path) -> io::Result<Arc<dyn StateStore>> + Send + Sync>;
 
-/// The production store.
+/// Returns the opener for the sled store used in production.
 pub fn sled_opener() -> OpenStore {
     Arc::new(|folder| {
         let store = SledStore::open(folder)?;
@@ -81,13 +81,13 @@ pub(crate) struct Index {
     folder: PathBuf,
     open: OpenStore,
     store: Mutex<Option<Arc<dyn StateStore>>>,
-    /// Entries that can be found; none while the store is being opened.
+    /// Number of indexed entries, or `None` while the store is being opened.
     indexed: watch::Sender<Option<u64>>,
-    /// Somebody waits for the newest entries to be found.
+    /// Wakes the indexer when a query needs the newest entries.
     wanted: Notify,
 }
 
-/// What was written and is not durable yet.
+/// Tracks the writes since the last flush.
 struct Unflushed {
     since: Instant,
     entries: u64,
@@ -108,11 +108,11 @@ impl Index {
         self.store.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Lets go of the store, so that another process can open it.
+    /// Closes the store, so that another process can open it.
     pub(crate) fn close(&self) {
         let store = self.store.lock().unwrap_or_else(PoisonError::into_inner).take();
-        // sled writes once more when it is dropped, and panics if that fails. A node with a disk that has failed would hang
-        // there instead of ending.
+        // sled writes on drop and panics if the write fails. Without catching that, a node with a failed disk would
+        // hang instead of exiting.
         if std::panic::catch_unwind(AssertUnwindSafe(|| drop(store))).is_err() {
             tracing::warn!(folder = %self.folder.display(), "the index store could not be closed cleanly");
         }
@@ -122,8 +122,8 @@ impl Index {
         self.store().map_or(0, |store| store.disk_bytes())
     }
 
-    /// Opens the store and follows the log until stopped. An error of the store is final for the node, and so is a replica
-    /// that is not what it was when the store was last written.
+    /// Opens the store and follows the log until `stop` is cancelled. Store errors are fatal for the node, as is a
+    /// mismatch between the replayed log and the store's checkpoint.
     pub(crate) async fn run(self: Arc<Self>, fetcher: Fetcher, stop: CancellationToken) -> io::Result<()> {
         let replica = Arc::clone(&fetcher.replica);
         let noted = self.open(&replica).await?;
@@ -169,7 +169,7 @@ impl Index {
     async fn follow(&self, fetcher: &Fetcher, stop: &CancellationToken) -> io::Result<()> {
         let replica = &*fetcher.replica;
         let mut applied = replica.applied.subscribe();
-        // What was replayed before this began has to be indexed also when nothing new is applied.
+        // Index the entries that were already replayed, even if nothing new is applied.
         applied.mark_changed();
         let mut posting_lists = PostingLists::default();
         let mut unflushed: Option<Unflushed> = None;
@@ -188,11 +188,11 @@ impl Index {
             }
             let begun = Instant::now();
             let head = replica.ledger.checkpoint();
-            // Bundles that are being fetched come first too: until they are here this replica cannot answer for its log.
+            // Also yield to bundle downloads: the replica cannot serve its whole log until they finish.
             let fetching = !replica.decision_log.bundles.missing(1).is_empty();
             let busy = (load.busy(head.log_size) || fetching) && !asked;
             let most = if busy { BUSY_BATCH } else { BATCH };
-            // The other way round, the store is ahead of what has been replayed so far.
+            // Skipped while the store is ahead of the log replay.
             while self.indexed() <= head.log_size {
                 let from = self.indexed();
                 let (kept, written) = self.step(fetcher, stop, posting_lists, head, most).await?;
@@ -203,7 +203,7 @@ impl Index {
                     entries: 0,
                 });
                 sum.entries += self.indexed() - from;
-                // Also while the store is made again from number 0, so that it goes on from there after the next start.
+                // Flush during a rebuild too, so that it can resume after a restart.
                 if unflushed.take_if(|sum| sum.entries >= FLUSH_ENTRIES).is_some() {
                     self.flush(replica).await?;
                 }
@@ -214,7 +214,7 @@ impl Index {
             if unflushed.take_if(|sum| sum.since.elapsed() >= FLUSH_AFTER).is_some() {
                 self.flush(replica).await?;
             }
-            // The log does not wait for the index, so the index must not take the machine from the log.
+            // Commits do not wait for the index, so throttle indexing to leave them the resources.
             let rest = if busy { begun.elapsed() * BUSY_REST } else { REST };
             tokio::select! {
                 () = tokio::time::sleep(rest.clamp(REST, REST_MAX)) => asked = false,
@@ -228,7 +228,7 @@ impl Index {
         }
     }
 
-    /// How many entries can be found.
+    /// Returns the number of indexed entries.
     pub(crate) fn indexed(&self) -> u64 {
         self.indexed.borrow().unwrap_or(0)
     }
@@ -241,8 +241,8 @@ impl Index {
         Ok(())
     }
 
-    /// Says which folder failed and what to do. Leaves a note for the next start when the store itself seems damaged: it is made
-    /// again then, instead of failing in the same way for ever.
+    /// Adds the directory and a remedy to a write error. If the store itself appears damaged, marks it for a rebuild at
+    /// the next startup, so that the failure does not repeat forever.
     fn noted<T>(&self, result: io::Result<T>) -> io::Result<T> {
         use io::ErrorKind::{PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
         result.map_err(|error| {
@@ -261,8 +261,8 @@ impl Index {
         })
     }
 
-    /// Writes one batch of entries towards the head, with a checkpoint when it gets there. `None` when it had to stop or
-    /// entries cannot be had now.
+    /// Indexes one batch of entries, and stores a checkpoint if the batch reaches `head`. The outer `Option` is `None`
+    /// if the node is stopping or the entries are unavailable.
     async fn step(
         &self,
         fetcher: &Fetcher,
@@ -290,7 +290,7 @@ impl Index {
                     tracing::warn!(%error, "the index is waiting for decision log entries");
                     return Ok((posting_lists, None));
                 }
-                // What there is goes in first.
+                // Index the entries read so far.
                 Err(_) => break,
             }
             next = from + entries.len() as u64;
@@ -311,7 +311,7 @@ impl Index {
         Ok((posting_lists, Some(checkpoint)))
     }
 
-    /// Numbers of all entries about an inspection, ascending.
+    /// Returns the numbers of all entries about an inspection, in ascending order.
     pub(crate) async fn course(&self, replica: &Replica, inspection: InspectionNo) -> Result<Vec<u64>, ReadError> {
         let store = self.current(replica).await?;
         let look = move || by_inspection::entries(&store.get(&inspection_key(inspection.0))?.unwrap_or_default());
@@ -319,7 +319,7 @@ impl Index {
         entries.map_err(|error| ReadError::Storage(error.to_string()))
     }
 
-    /// The store, once everything in the current view can be found in it.
+    /// Waits until the index covers the current view, then returns the store.
     pub(crate) async fn current(&self, replica: &Replica) -> Result<Arc<dyn StateStore>, ReadError> {
         let size = replica.ledger.checkpoint().log_size;
         let mut indexed = self.indexed.subscribe();

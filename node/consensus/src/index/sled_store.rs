@@ -1,7 +1,7 @@
-//! The store of indexes on sled.
+//! The sled implementation of the index store.
 //!
-//! sled's `flush` writes but does not make durable (on Linux it never calls fsync), so a checkpoint is `flush` and then
-//! `fdatasync` on a descriptor of our own of its file. A store that does not open is moved aside and made again.
+//! sled's `flush` is not durable (on Linux it never calls fsync), so it is followed by `fdatasync` on a separate
+//! descriptor for sled's data file. A store that is too damaged to open is moved aside and rebuilt.
 
 use std::fs::File;
 use std::io;
@@ -12,16 +12,16 @@ use std::time::{Duration, Instant};
 use crate::index::state_store::{CHECKPOINT, INDEXED, StateBatch, StateStore};
 use crate::state::checkpoint::Checkpoint;
 
-/// Version of what is in the store. Another version is another tree, which is filled from the decision log.
+/// The schema version. Each version uses its own tree, which is populated from the decision log.
 const FORMAT: u32 = 2;
-/// Name of the tree of a version, up to the number.
+/// A tree's name is this prefix followed by the schema version.
 const TREE: &str = "state-";
-/// Memory for pages, bytes; sled uses many times as much.
+/// Configured page cache size. sled's actual memory use is many times higher.
 const CACHE: u64 = 8 << 20;
 /// How long opening waits for a store that is in use.
 const LOCKED: Duration = Duration::from_secs(5);
 
-/// An opened store.
+/// An open sled database and the tree of the current schema version.
 #[derive(Debug)]
 pub(crate) struct SledStore {
     db: sled::Db,
@@ -30,9 +30,9 @@ pub(crate) struct SledStore {
 }
 
 impl SledStore {
-    /// Opens the store; one that cannot be opened is moved aside and an empty one takes its place.
+    /// Opens the store. A damaged store is moved aside and replaced with an empty one.
     ///
-    /// Only damage counts: a disk that is full or a store that is in use is not cured by an empty one.
+    /// Other failures, such as a full disk or a locked store, are returned, because a rebuild would not fix them.
     pub(crate) fn open(folder: &Path) -> io::Result<Self> {
         let note = note(folder);
         if note.exists() {
@@ -80,7 +80,7 @@ impl SledStore {
             let db = config.open()?;
             let tree = db.open_tree(format!("{TREE}{FORMAT}"))?;
             drop_older(&db)?;
-            // Reads the checkpoint too: a page that is damaged shows here.
+            // Read the checkpoint now, to detect a damaged page early.
             tree.get(CHECKPOINT)?;
             Ok::<_, sled::Error>((db, tree))
         }));
@@ -88,7 +88,7 @@ impl SledStore {
             .map_err(|_| Failure::Damaged(io::Error::other("sled panicked during recovery")))?
             .map_err(Failure::of)?;
         let file = File::open(folder.join("db")).map_err(Failure::Machine)?;
-        // sled does not make its own creation durable.
+        // sled does not sync the directory after creating its files.
         File::open(folder)
             .and_then(|folder| folder.sync_all())
             .map_err(Failure::Machine)?;
@@ -96,7 +96,7 @@ impl SledStore {
     }
 }
 
-/// Frees what earlier versions of the program had in the store.
+/// Drops the trees of older schema versions.
 fn drop_older(db: &sled::Db) -> sled::Result<()> {
     for name in db.tree_names() {
         let version = std::str::from_utf8(&name).ok().and_then(|name| name.strip_prefix(TREE));
@@ -110,13 +110,12 @@ fn drop_older(db: &sled::Db) -> sled::Result<()> {
     Ok(())
 }
 
-/// Why a store does not open.
 enum Failure {
-    /// What is in it makes no sense.
+    /// The store's content is corrupt.
     Damaged(io::Error),
-    /// Somebody else has it open, or an instance of this process that is just being closed.
+    /// The store is open in another process, or is still being closed by this process.
     Locked(io::Error),
-    /// The file system refuses.
+    /// A file system error.
     Machine(io::Error),
 }
 
@@ -124,7 +123,7 @@ impl Failure {
     fn of(error: sled::Error) -> Self {
         match error {
             sled::Error::Io(error) if error.to_string().contains("could not acquire lock") => Failure::Locked(error),
-            // Errors that do not come from the system are sled's own about what it read.
+            // An I/O error without an OS code comes from sled itself and indicates corrupt data.
             sled::Error::Io(error) if error.raw_os_error().is_some() && error.kind() != io::ErrorKind::IsADirectory => {
                 Failure::Machine(error)
             }
@@ -139,14 +138,14 @@ impl Failure {
     }
 }
 
-/// The note that a store has to be made again, beside its folder.
+/// Returns the path of the marker file that requests a rebuild, next to the store's directory.
 fn note(folder: &Path) -> PathBuf {
     let mut name = folder.as_os_str().to_owned();
     name.push(".rebuild");
     PathBuf::from(name)
 }
 
-/// Has the next start move the store aside.
+/// Marks the store to be moved aside and rebuilt at the next startup.
 pub(crate) fn mark_damaged(folder: &Path) {
     let note = note(folder);
     if let Err(error) = File::create(&note).and_then(|file| file.sync_all()) {
@@ -154,7 +153,7 @@ pub(crate) fn mark_damaged(folder: &Path) {
     }
 }
 
-/// Gives the folder another name, beside it.
+/// Renames the directory to `<name>.damaged-<n>` and returns the new path.
 pub(crate) fn move_aside(folder: &Path) -> io::Result<PathBuf> {
     for number in 1.. {
         let mut name = folder.as_os_str().to_owned();
@@ -187,8 +186,9 @@ impl StateStore for SledStore {
             changes.insert(CHECKPOINT, checkpoint.encode());
         }
         self.tree.apply_batch(changes).map_err(error)?;
-        // Each change leaves an old copy of a page behind, and sled frees a few of them every so many calls, whatever a call
-        // does. A batch is one call: without as many others, batches of thousands take gigabytes.
+        // Each change leaves a stale page copy, and sled reclaims a few of them periodically, based on the number of
+        // calls. A batch counts as one call, so without these dummy reads, batches of thousands of changes use
+        // gigabytes of memory.
         for _ in 0..count {
             self.tree.get(INDEXED).map_err(error)?;
         }
@@ -357,7 +357,7 @@ mod tests {
             let path = path.clone();
             move || SledStore::open(&path).unwrap()
         });
-        // Whether it has tried by now or not: it gets the store once this one lets go.
+        // The second open succeeds after this drop, whether or not it has already hit the lock.
         std::thread::yield_now();
         drop(store);
         assert_eq!(second.join().unwrap().checkpoint().unwrap(), batch().checkpoint);

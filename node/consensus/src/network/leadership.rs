@@ -1,4 +1,4 @@
-//! Who leads, as this node sees it, and how the members are reached.
+//! Reads the current leader and the member addresses from openraft's metrics.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use crate::raft_log::types::Member;
 use crate::state::state_machine::Raft;
 
-/// Who leads which term.
+/// The current leader and term, as seen by this node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Leadership {
     /// The leader, if this node knows one.
@@ -17,7 +17,7 @@ pub struct Leadership {
     pub term: u64,
 }
 
-/// Follows openraft until it stops; the reason is returned, `None` when it was asked to.
+/// Publishes leadership changes until openraft stops. Returns its fatal error, or `None` after a requested shutdown.
 pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) -> Option<String> {
     let mut metrics = raft.server_metrics();
     loop {
@@ -41,13 +41,13 @@ pub(crate) async fn follow(raft: Raft, leadership: watch::Sender<Leadership>) ->
     let state = raft.metrics().borrow_watched().running_state.clone();
     match state {
         Err(openraft::errors::Fatal::Stopped) => None,
-        // It says so when it stops in good order.
+        // A clean shutdown reports `Fatal::Stopped`, so the absence of an error means a panic.
         Ok(()) => Some("Raft panicked; see the process log for the location".to_owned()),
         Err(fatal) => Some(fatal.to_string()),
     }
 }
 
-/// All members that are known, with their addresses.
+/// Returns all known members with their registered addresses.
 pub(crate) fn members(raft: &Raft) -> BTreeMap<u64, Member> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
@@ -55,7 +55,7 @@ pub(crate) fn members(raft: &Raft) -> BTreeMap<u64, Member> {
     membership.nodes().map(|(id, member)| (*id, member.clone())).collect()
 }
 
-/// Address of a member.
+/// Returns a member's registered address.
 pub(crate) fn address_of(raft: &Raft, id: u64) -> Option<String> {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();

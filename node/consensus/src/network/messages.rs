@@ -1,4 +1,4 @@
-//! Between openraft's messages and those of `raft.proto`.
+//! Conversions between openraft's types and the messages in `raft.proto`.
 
 use openraft::entry::RaftEntry;
 use openraft::raft::TransferLeaderError;
@@ -11,7 +11,7 @@ use portcullis_proto::internal::v1 as pb;
 use crate::raft_log::record::Record;
 use crate::raft_log::types::{Entry, GROUP, LeaderOf, LogId, TypeConfig, Vote, log_id};
 
-/// A message without a field that it must have, or with one that makes no sense.
+/// A message has a missing or invalid field.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}.{field}: {why}")]
 pub(crate) struct WireError {
@@ -153,8 +153,8 @@ pub(crate) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> pb::VoteReq
 }
 
 pub(crate) fn get_vote_request(request: &pb::VoteRequest) -> Result<VoteRequest<TypeConfig>, WireError> {
-    // A candidate of 0.4.0 does not name the leader, so its election is an ordinary one. It still wins: the leader's transfer request
-    // ends the lease on every voter.
+    // A candidate running 0.4.0 omits `transfer_from`, so this is treated as an ordinary election. The candidate still
+    // wins, because the leader's transfer request ends the lease on every voter.
     let from = request
         .transfer_from
         .as_ref()

@@ -1,11 +1,11 @@
-//! Between the nodes: who they are to each other, and what Raft sends.
+//! Node-to-node networking: peer identity, connections and the Raft transport.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `peers` | connections, one for each node and class of traffic, and whether a call is meant for this node |
-//! | `raft_client` | what openraft sends: entries, votes, snapshots |
-//! | `messages` | openraft's messages as those of `raft.proto` and back |
-//! | `leadership` | who leads, and where the members are |
+//! | `peers` | one connection per node and traffic class; identity checks on incoming requests |
+//! | `raft_client` | sends openraft's entries, votes and snapshots |
+//! | `messages` | converts between openraft's types and `raft.proto` |
+//! | `leadership` | the current leader and member addresses |
 
 pub(crate) mod leadership;
 pub(crate) mod messages;

@@ -1,4 +1,5 @@
-//! Connections to the other nodes, one for each node and class of traffic, and who is speaking to whom.
+//! A pool with one connection per peer and traffic class, and the headers that identify a request's sender and
+//! recipient.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -15,13 +16,13 @@ use tonic::{Request, Status};
 
 use crate::raft_log::types::GROUP;
 
-/// Makes a connection to an address (`host:port`), or something that will connect when it is used. Called once for each
-/// class of traffic to a node. Where it is known, the number of the node is given that has to be there.
+/// Creates a channel to a `host:port` address, which may connect lazily. The second argument is the id of the node
+/// expected at that address, if known. Called once per node and traffic class.
 pub type Connector = Arc<dyn Fn(&str, Option<u64>) -> Channel + Send + Sync>;
 
-/// The largest message between nodes, bytes.
+/// Maximum size of a message between nodes, in bytes.
 pub const MESSAGE_BYTES: usize = 16 << 20;
-/// The largest piece of a snapshot, bundle or blob, bytes. Small, because some timeouts apply to each piece.
+/// Maximum chunk size for snapshots, bundles and blobs. Small, because some timeouts apply per chunk.
 pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
 const CLUSTER: &str = "portcullis-cluster";
@@ -31,52 +32,52 @@ const FROM: &str = "portcullis-from";
 const FROM_INCARNATION: &str = "portcullis-from-incarnation";
 const TO_INCARNATION: &str = "portcullis-to-incarnation";
 
-/// What a connection is for. A snapshot or a burst of entries must not delay a heartbeat.
+/// Each class has its own connection, so that a snapshot or a burst of entries cannot delay heartbeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum TrafficClass {
     /// Votes, heartbeats, read indexes.
     Control,
-    /// Entries.
+    /// Raft log entries.
     Data,
-    /// Commands on their way to the leader.
+    /// Commands forwarded to the leader.
     Forward,
-    /// New readings, which a pass waits for.
+    /// New readings, whose replication a scan in progress waits for.
     Readings,
     /// Snapshots, bundles, old readings.
     Bulk,
 }
 
-/// What the ledger knows of a node.
+/// A node's identity and status according to the local ledger.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct KnownNode {
-    /// The data folder that its id belongs to.
+    /// Identifies the data directory that the node id is bound to.
     pub(crate) incarnation: Option<Incarnation>,
-    /// It was removed, and is no member any more.
+    /// Whether the node was removed and is no longer a Raft member.
     pub(crate) gone: bool,
     pub(crate) standby: bool,
-    /// Where it is as a member. It may move.
+    /// The node's registered address, if it is a member. It can change.
     pub(crate) address: Option<String>,
 }
 
 /// Looks a node up in the ledger.
 pub(crate) type Roster = Arc<dyn Fn(u64) -> KnownNode + Send + Sync>;
 
-/// Why a call is refused.
+/// An incoming request failed the identity check.
 #[derive(Debug)]
 pub(crate) struct NotForUs {
-    /// For the caller.
+    /// The error to return to the caller.
     pub(crate) status: Status,
-    /// This node's id belongs to another data folder: it must not take part.
+    /// Set if this node's own id is bound to a different data directory, in which case it must stop.
     pub(crate) impostor: bool,
 }
 
-/// Members that were found elsewhere than where the cluster has them: that address, and where they are.
+/// Maps a node id to its registered address and the different address at which it was discovered.
 pub(crate) type Found = BTreeMap<u64, (String, String)>;
 
-/// To each node, at each address, one for each class of traffic.
+/// Connections by node id, address and traffic class.
 type Channels = HashMap<(u64, String, TrafficClass), Channel>;
 
-/// The connections of one node.
+/// This node's connections to its peers.
 #[derive(Clone)]
 pub(crate) struct Peers {
     connector: Connector,
@@ -120,14 +121,14 @@ impl Peers {
         self.from
     }
 
-    /// The connection to a node for a class of traffic. Does not connect yet.
+    /// Returns the channel for a node and traffic class. It connects lazily.
     pub(crate) fn channel(&self, node: u64, address: &str, class: TrafficClass) -> PacedChannel {
         let mut channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         let channel = channels.entry((node, address.to_owned(), class));
         PacedChannel::new(channel.or_insert_with(|| (self.connector)(address, Some(node))).clone())
     }
 
-    /// A client for a node.
+    /// Returns a Raft gRPC client for a node.
     pub(crate) fn client(&self, node: u64, address: &str, class: TrafficClass) -> RaftClient<PacedChannel> {
         RaftClient::new(self.channel(node, address, class))
             .max_decoding_message_size(MESSAGE_BYTES)
@@ -138,12 +139,12 @@ impl Peers {
         (self.roster)(node).standby
     }
 
-    /// Where a member is now.
+    /// Returns a member's current address, taking overrides into account.
     pub(crate) fn address_of(&self, node: u64) -> Option<String> {
         (self.roster)(node).address.map(|address| self.current(node, address))
     }
 
-    /// Where a member is now that the cluster has at `address`.
+    /// Returns the override for a member's registered `address`, or `address` itself if there is none.
     pub(crate) fn current(&self, node: u64, address: String) -> String {
         match self.found.borrow().get(&node) {
             Some((instead_of, found)) if *instead_of == address => found.clone(),
@@ -151,12 +152,12 @@ impl Peers {
         }
     }
 
-    /// Members that were found elsewhere, to be changed or followed.
+    /// Returns the address overrides, for updating or subscribing.
     pub(crate) fn found(&self) -> &watch::Sender<Found> {
         &self.found
     }
 
-    /// A call that says who speaks to whom.
+    /// Wraps `message` in a request whose headers identify the cluster, sender and recipient.
     pub(crate) fn request<T>(&self, to: u64, message: T) -> Request<T> {
         let mut request = Request::new(message);
         let metadata = request.metadata_mut();
@@ -176,7 +177,8 @@ impl Peers {
         request
     }
 
-    /// Is this call for us?
+    /// Checks that a request is addressed to this node, and that its sender was not removed and has the expected
+    /// incarnation.
     pub(crate) fn check(&self, metadata: &MetadataMap) -> Result<(), NotForUs> {
         let text = |key: &str| metadata.get(key).and_then(|value| value.to_str().ok());
         let refuse = |message: String, impostor: bool| {
@@ -226,16 +228,16 @@ impl Peers {
     }
 }
 
-/// Connects over TCP without encryption, with the settings that consensus needs: no delay, a dead peer is noticed within
-/// seconds, receive windows that keep a download from flooding a slow link.
+/// Returns a plaintext TCP connector tuned for consensus: `TCP_NODELAY`, keep-alives that detect a dead peer within
+/// seconds, and receive windows that stop a download from flooding a slow link.
 pub fn tcp_connector() -> Connector {
     Arc::new(|address, _| tuned(address).connect_lazy())
 }
 
-/// An address with the settings of [`tcp_connector`], for connectors that dial in a way of their own.
+/// Returns an endpoint with the settings of [`tcp_connector`], for use by custom connectors.
 pub fn tuned(address: &str) -> Endpoint {
     let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap_or_else(|_| {
-        // An address that is not one fails when it is dialled, like one that nobody listens on.
+        // Make an invalid address fail at connect time, like an unreachable address.
         tracing::error!(address, "not a valid address");
         Endpoint::from_static("http://0.0.0.0:0")
     });
@@ -259,7 +261,7 @@ mod tests {
         folder(cluster, node, 1, None)
     }
 
-    /// A node with a data folder, whose ledger knows one folder for every node.
+    /// Creates a node with incarnation `own`, whose ledger records incarnation `known` for every node.
     fn folder(cluster: u8, node: u64, own: u8, known: Option<u8>) -> Peers {
         let incarnation = |byte: u8| Incarnation([byte; 16]);
         let own = incarnation(own);
@@ -310,15 +312,15 @@ mod tests {
     #[test]
     fn a_wiped_folder_is_neither_asked_nor_heard_under_its_old_id() {
         let (bound, wiped) = (1, 2);
-        // The others know node 2 by its first folder; the folder that is there now is another.
+        // Node 2's data directory was wiped, but its peers still expect the original incarnation.
         let call = folder(1, 1, bound, Some(bound)).request(2, ());
         let refused = folder(1, 2, wiped, None).check(call.metadata()).unwrap_err();
-        assert!(refused.impostor, "it has to stop: {}", refused.status);
+        assert!(refused.impostor, "the wiped node must stop: {}", refused.status);
         folder(1, 2, bound, Some(bound)).check(call.metadata()).unwrap();
 
         let call = folder(1, 2, wiped, None).request(1, ());
         let refused = folder(1, 1, bound, Some(bound)).check(call.metadata()).unwrap_err();
-        assert!(!refused.impostor, "the node that is asked is in order");
+        assert!(!refused.impostor, "the recipient must keep running");
         assert!(
             refused.status.message().contains("another data folder"),
             "{}",

@@ -1,7 +1,7 @@
-//! What openraft sends to the other nodes, over gRPC.
+//! Implements openraft's network traits over gRPC.
 //!
-//! Entries go over a stream that stays open, one answer for each request. A lost reply must not hold up replication
-//! for ever, so every call has a timeout. That of entries and snapshots limits silence, not the length of the transfer.
+//! Entries use a long-lived stream with one response per request. Every call has a timeout, so that a lost response
+//! cannot stall replication. For entries and snapshots this is an idle timeout rather than an overall deadline.
 
 use std::future::Future;
 use std::path::PathBuf;
@@ -40,20 +40,21 @@ use crate::state::state_machine::RaftSnapshot;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 
-/// How long word of a commit waits for entries to go with.
+/// How long a commit index update waits to piggyback on new entries.
 const COALESCE: Duration = Duration::from_millis(1);
-/// How long an append to a standby may make no progress. It shares its link with readings, and no commit waits for it.
+/// Idle timeout for appends to a standby. It is long because the link also carries readings, and commits do not wait
+/// for standbys.
 const STANDBY_TIMEOUT: Duration = Duration::from_secs(15);
-/// The most payload in a request that searches for the end of a follower's log, unless one entry is larger.
+/// Payload limit for a request that probes for the end of a follower's log. At least one entry is always sent.
 const SEARCH_BYTES: usize = 8 << 10;
 
-/// Makes the connections that openraft asks for.
+/// Creates openraft's per-peer clients.
 #[derive(Debug, Clone)]
 pub(crate) struct Network {
     pub(crate) peers: Peers,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) blocking: Blocking,
-    /// How long an append may make no progress. openraft's own limit is the heartbeat interval, which a slow fsync exceeds.
+    /// openraft's own limit is the heartbeat interval, which a slow fsync can exceed.
     pub(crate) patience: Duration,
 }
 
@@ -84,18 +85,18 @@ impl Network {
     }
 }
 
-/// One other node.
+/// The Raft client for one peer.
 #[derive(Debug, Clone)]
 pub(crate) struct Peer {
     network: Network,
     target: u64,
-    /// Where it was when openraft asked for it, for a node that is no member yet.
+    /// The address given by openraft. Used until the peer appears in the applied membership.
     address: String,
     appends: TrafficClass,
 }
 
 impl Peer {
-    /// Asked for each call: a member may move, and openraft keeps its clients.
+    /// Resolves the address on every call, because openraft caches its clients and addresses can change.
     fn client(&self, class: TrafficClass) -> RaftClient<PacedChannel> {
         let peers = &self.network.peers;
         let address = peers.address_of(self.target);
@@ -131,10 +132,10 @@ impl Peer {
     }
 }
 
-/// An error that says how bad it is: openraft waits before it tries an unreachable node again.
+/// Maps a gRPC status to an openraft error. `Unreachable` makes openraft back off before retrying.
 fn failed(status: &Status) -> RPCError<TypeConfig> {
     match status.code() {
-        // The call was refused as not for that node: trying again at once would not help.
+        // An immediate retry would not help. `FailedPrecondition` means that the peer's identity check failed.
         Code::Unavailable | Code::FailedPrecondition | Code::Unimplemented => RPCError::Unreachable(
             Unreachable::from_string(format!("{:?}: {}", status.code(), status.message())),
         ),
@@ -230,17 +231,20 @@ fn shorten_search<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig
     }
 }
 
-/// Ends a stream of requests as soon as the guard beside it is dropped. HTTP/2 goes on sending when the answers have ended, and openraft
-/// gives each request to one stream only: those that an abandoned stream takes are lost, and the next stream waits behind it. So it
-/// was with a node that started again within its process: its old connection stayed open, and an idle leader sent it nothing more.
+/// Ends a request stream when the returned guard is dropped.
+///
+/// HTTP/2 keeps polling the request stream after the response stream has ended. openraft hands each request to only one
+/// stream, so an abandoned stream would swallow requests and block its successor. For example, a node that restarts
+/// in-process leaves its old connection open, and would receive nothing more from an idle leader.
 fn until_dropped<S: Stream>(requests: S) -> (impl Stream<Item = S::Item>, DropGuard) {
     let over = CancellationToken::new();
     (requests.take_until(over.clone().cancelled_owned()), over.drop_guard())
 }
 
-/// Lets a request that only says what is committed wait a moment for entries, which say it as well: under load there soon are
-/// some, and each message wakes both sides once. Followers apply so much later at most. openraft takes an answer to a later
-/// request for an answer to all before it.
+/// Delays a request that only updates the commit index, and drops it if a later request supersedes it.
+///
+/// Under load, new entries soon carry the same update, which saves a wake-up on both sides. Followers apply at most
+/// `COALESCE_DELAY` later. This is safe because openraft treats a response as acknowledging all earlier requests.
 fn coalesced<S>(input: S) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
@@ -269,12 +273,13 @@ where
     })
 }
 
-/// Does a request say all that an empty one before it says?
+/// Returns whether `next` makes the preceding `empty` request redundant.
 fn says_it_too(next: &AppendEntriesRequest<TypeConfig>, empty: &AppendEntriesRequest<TypeConfig>) -> bool {
     next.vote == empty.vote && next.prev_log_id >= empty.prev_log_id && next.leader_commit >= empty.leader_commit
 }
 
-/// Requests without an answer, and since when the oldest of them waits. A stream without requests may be silent for ever.
+/// Tracks the number of unacknowledged requests and when the current wait began. The idle timeout only runs while that
+/// number is nonzero.
 #[derive(Debug, Default)]
 struct Outstanding {
     state: Mutex<(u64, Option<Instant>)>,
@@ -282,7 +287,8 @@ struct Outstanding {
 }
 
 impl Outstanding {
-    /// Counts the requests, and their end as one more: openraft keeps a closed replication task until its responses have ended.
+    /// Counts each request. The end of the stream also counts, so that it can time out: openraft keeps a closed
+    /// replication task alive until its response stream ends.
     fn track<S: Stream>(self: Arc<Self>, requests: S) -> impl Stream<Item = S::Item> {
         let with_end = requests.map(Some).chain(stream::iter([None]));
         with_end.inspect(move |_| self.sent()).filter_map(std::future::ready)
@@ -305,7 +311,7 @@ impl Outstanding {
         Some(since).max(self.activity.latest())
     }
 
-    /// The next answer; `Err(None)` after `limit` without progress.
+    /// Waits for the next response. Yields `Err(None)` after `limit` without progress.
     async fn next(
         &self,
         responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
@@ -394,8 +400,8 @@ impl NetSnapshot<TypeConfig> for Peer {
 }
 
 impl Peer {
-    /// Sends a snapshot file and waits until it is installed. That may take as long as it needs; only silence of the
-    /// receiver may not last longer than `limit`. Boxed: openraft's trait cannot hold the type of the stream.
+    /// Sends a snapshot file and waits until it is installed. `limit` is an idle timeout, not an overall deadline. The
+    /// future is boxed to hide the stream's type, which openraft's trait does not accept.
     fn send_snapshot(
         &self,
         vote: &Vote,
@@ -412,7 +418,7 @@ impl Peer {
             })),
         };
         let (pieces, outgoing) = mpsc::channel(4);
-        // Ends when the call does, because nobody takes the pieces any more.
+        // This task exits when the call ends, because the channel then closes.
         tokio::spawn(async move {
             let mut part = Some(start);
             let mut offset = 0;
@@ -422,7 +428,7 @@ impl Peer {
                 }
                 let (disk, path) = (Arc::clone(&disk), path.clone());
                 let data = blocking.run(move || disk.read_at(&path, offset, PIECE_BYTES)).await;
-                // An early end is noticed by the receiver: the length is not what was announced.
+                // The receiver detects an early end by comparing with the announced length.
                 match data {
                     Ok(data) if data.is_empty() => break,
                     Ok(data) => {
@@ -477,7 +483,7 @@ fn piece(data: Vec<u8>) -> pb::SnapshotChunk {
 }
 
 fn unreadable(error: &std::io::Error) -> RPCError<TypeConfig> {
-    // Pruned by a newer snapshot in the meantime: openraft asks for the current one and tries again.
+    // The file may have been pruned after a newer snapshot. openraft retries with the current snapshot.
     RPCError::Unreachable(Unreachable::from_string(format!(
         "the snapshot to send cannot be read: {error}"
     )))
@@ -491,7 +497,7 @@ mod tests {
     use super::*;
     use crate::raft_log::types::{Entry, log_id};
 
-    /// A request after entry `prev` with so many entries, when everything up to `commit` is committed.
+    /// Builds a request with `entries` blank entries after index `prev`, and commit index `commit`.
     fn request(prev: u64, entries: u64, commit: u64) -> AppendEntriesRequest<TypeConfig> {
         AppendEntriesRequest {
             vote: Vote::new_committed(1, 1),
@@ -551,7 +557,7 @@ mod tests {
 
     #[tokio::test]
     async fn nothing_is_left_out_that_the_next_request_does_not_say() {
-        // The second begins further back, as after a conflict.
+        // The second request starts at an earlier index, as after a conflict.
         let requests = vec![request(6, 0, 6), request(3, 1, 6), request(4, 0, 4)];
         assert_eq!(sent(requests).await, [(6, 0, 6), (3, 1, 6), (4, 0, 4)]);
     }

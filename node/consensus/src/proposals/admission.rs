@@ -1,4 +1,5 @@
-//! What a member could not read stays out of the log: there it would stop that member.
+//! Rejects commands that need a newer cluster version. Once in the log, they would stop any member that cannot decode
+//! them.
 
 use portcullis_domain::command::Command;
 use portcullis_domain::ledger::Ledger;
@@ -7,15 +8,16 @@ use portcullis_domain::version::Version;
 
 use super::answer::Answer;
 
-/// Of commands that came together, why those were refused that may not be written yet.
+/// Records which commands of a batch were refused before being proposed.
 pub(crate) struct Admission {
     /// For each command, in order; empty if all were admitted.
     refused: Vec<Option<Refusal>>,
 }
 
 impl Admission {
-    /// Takes out what may not be written yet, and words findings so that every member can read them. `ledger` shows the newest
-    /// state; it is asked only if it matters.
+    /// Removes the commands that the active cluster version does not allow, and converts findings to that version's
+    /// encoding. The `ledger` callback gives access to the latest state, and is only called if a command needs more
+    /// than version 1.
     pub(crate) fn of(commands: &mut Vec<Command>, ledger: impl FnOnce(&mut dyn FnMut(&Ledger))) -> Self {
         let mut refused = Vec::new();
         if commands.iter().any(|command| command.body.needs() > Version::V1) {
@@ -35,7 +37,7 @@ impl Admission {
         Self { refused }
     }
 
-    /// The answers to all commands, from those to the admitted ones.
+    /// Merges the results of the admitted commands with the refusals, in the original order.
     pub(crate) fn answers(self, admitted: Vec<Answer>) -> Vec<Answer> {
         if self.refused.is_empty() {
             return admitted;

@@ -1,4 +1,4 @@
-//! What a caller gets for a command, also one on another node.
+//! The result of a proposed command, and its wire encoding for forwarded commands.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use portcullis_proto::internal::v1 as pb;
 use crate::errors::{ProposeError, Reason};
 use crate::raft_log::proposal::COMMAND_BYTES;
 
-/// The outcome of apply, or why there is none.
+/// The outcome of applying a command, or the proposal error.
 pub(crate) type Answer = Result<Outcome, ProposeError>;
 
 pub(crate) fn no_leader(why: &str) -> ProposeError {
@@ -23,7 +23,7 @@ pub(crate) fn too_large(size: usize) -> ProposeError {
     )
 }
 
-/// An answer on its way to the node that asked.
+/// Encodes a result for the node that forwarded the command.
 pub(crate) fn put_answer(answer: Answer) -> pb::ProposeAnswer {
     use pb::propose_answer::{Answer as Pb, NotApplied, Stopped, Unknown};
     let answer = match answer {
@@ -43,7 +43,7 @@ pub(crate) fn put_answer(answer: Answer) -> pb::ProposeAnswer {
     pb::ProposeAnswer { answer: Some(answer) }
 }
 
-/// An answer from the leader.
+/// Decodes a result received from the leader.
 pub(crate) fn get_answer(answer: pb::ProposeAnswer) -> Answer {
     use pb::propose_answer::Answer as Pb;
     match answer.answer {

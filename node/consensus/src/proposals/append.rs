@@ -1,4 +1,4 @@
-//! The leader's way: commands are stamped, packed into entries and appended to the log, and answered when these are applied.
+//! The leader's write path: timestamps commands, packs them into Raft entries, and returns their outcomes once applied.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -22,17 +22,19 @@ use crate::raft_log::proposal::EntryBuilder;
 use crate::raft_log::types::{EntryOutcomes, TypeConfig};
 use crate::state::state_machine::Raft;
 
-/// Election timeouts without word from a quorum after which a leader counts as cut off. After one of them it may only be busy.
+/// A leader has lost its quorum after this many election timeouts without an acknowledgement. A single timeout may be
+/// due to load.
 const SILENCE: u32 = 2;
 
-/// Port time for stamping commands. The leader's clock is the one that counts; it says nothing while it is not known to be right.
+/// Returns the port's time for timestamping commands, or `None` while the clock is not trusted. Commands always get the
+/// leader's time.
 pub type Clock = Arc<dyn Fn() -> Option<Timestamp> + Send + Sync>;
 
-/// Appends to the log while this node leads.
+/// Appends commands to the Raft log while this node is the leader.
 pub(crate) struct Appender {
     raft: Raft,
     node: u64,
-    /// How long a leader may go on without word from a quorum.
+    /// The maximum election timeout, used to detect quorum loss.
     election_max: Duration,
     clock: Clock,
     retry: Arc<Retry>,
@@ -51,7 +53,8 @@ impl Appender {
         }
     }
 
-    /// Does this node lead without a quorum? Not so for a leader that has just been elected and is about to hear of one.
+    /// Returns whether this node is a leader that has lost its quorum. `false` for a new leader that awaits its first
+    /// acknowledgement.
     pub(crate) fn cut_off(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -59,7 +62,7 @@ impl Appender {
         metrics.current_leader == Some(self.node) && heard.is_some_and(|age| age > self.election_max * SILENCE)
     }
 
-    /// Returns when Raft has the batch. Its place is free when all of it is answered.
+    /// Submits a batch to Raft without waiting for the commit. `permit` is released once all results have been handled.
     pub(crate) async fn append(self: &Arc<Self>, batch: Vec<PendingCommand>, place: OwnedSemaphorePermit) {
         let Some(now) = (self.clock)() else {
             let why = "the clock of the leader is skewed, or has not been compared with the other nodes yet";
@@ -95,7 +98,7 @@ impl Appender {
                 return;
             }
         };
-        // One deadline for all: callers have their own, and the results come in the order of the groups.
+        // Use the latest deadline: results arrive in order, and each caller enforces its own deadline.
         let until = groups
             .iter()
             .flatten()
@@ -113,7 +116,7 @@ impl Appender {
         });
     }
 
-    /// EntryOutcomes the commands of one entry.
+    /// Completes or retries the commands of one Raft entry, depending on the write result.
     fn answer(&self, taken: Instant, group: Vec<PendingCommand>, result: WriteResult<TypeConfig>) {
         match result {
             Ok(response) => {
@@ -134,7 +137,7 @@ impl Appender {
                     command.finish(Ok(outcome));
                 }
             }
-            // Refused before it was appended: no effect.
+            // Raft rejected the entry before appending it, so it had no effect.
             Err(ClientWriteError::ForwardToLeader(_)) if self.cut_off() => {
                 for command in group {
                     command.finish(Err(ProposeError::not_applied(
@@ -152,8 +155,8 @@ impl Appender {
     }
 }
 
-/// Gives each group its result. The n-th result belongs to the n-th group and nothing in it says so: after one that did not
-/// come, all that follow are unknown, because the next that comes may be the late one.
+/// Calls `on_result` with each group and its result. Results are matched by position only. After one fails or times
+/// out, all later groups fail too, because a late result could otherwise go to the wrong group.
 async fn pair<G, T, E: Display>(
     groups: Vec<G>,
     mut results: impl Stream<Item = Result<T, E>> + Unpin,
@@ -186,7 +189,7 @@ mod tests {
         let until = Instant::now() + Duration::from_millis(20);
         let mut settled = Vec::new();
         pair(vec!["first", "second"], stream, until, |group, result| {
-            // The quorum is back as soon as the first group was given up.
+            // The first group's result arrives just after its timeout.
             results.unbounded_send(Ok("the outcome of the first")).unwrap();
             settled.push((group, result.is_ok()));
         })

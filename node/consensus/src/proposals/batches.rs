@@ -1,4 +1,4 @@
-//! How many commands go together.
+//! Groups queued commands into batches and limits the number of batches in flight.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,20 +10,18 @@ use crate::errors::{ProposeError, Reason};
 use crate::proposals::submission::PendingCommand;
 use crate::raft_log::proposal::COMMANDS;
 
-/// Batches on their way at the same time. Each waits for two disks and the network, and what comes meanwhile should not: with two a
-/// loaded machine idled for a fifth of the time. Many would be small.
+/// Each batch waits for two disks and the network, so batches are pipelined. With a limit of 2, a loaded machine was
+/// idle 20% of the time; a much higher limit would produce small batches.
 const ON_THEIR_WAY: usize = 8;
-/// Commands in one batch.
 const BATCH: usize = 1024;
-/// Longest time that a batch waits for company. Those before it may be stuck with a leader that is gone.
+/// Limits the wait for more commands, because the in-flight batches may be stuck on a failed leader.
 const GATHERING: Duration = Duration::from_millis(20);
 
-/// The end of the queue from which it is emptied.
+/// The consuming end of the proposal queue.
 pub(crate) struct Batches {
     queue: mpsc::UnboundedReceiver<PendingCommand>,
-    /// The next batch.
     gathered: Vec<PendingCommand>,
-    /// Places of batches on their way.
+    /// One permit per in-flight batch.
     places: Arc<Semaphore>,
 }
 
@@ -36,8 +34,8 @@ impl Batches {
         }
     }
 
-    /// Waits until the next batch should go. Returns its place among those on their way, to be held until it is answered. Loses
-    /// nothing when it is dropped before.
+    /// Waits until the next batch is ready. Returns an in-flight permit, which must be held until the batch completes.
+    /// Cancel-safe.
     pub(crate) async fn gather(&mut self) -> Option<OwnedSemaphorePermit> {
         // The semaphore is never closed.
         let place = Arc::clone(&self.places).acquire_owned().await.ok()?;
@@ -48,7 +46,7 @@ impl Batches {
         Some(place)
     }
 
-    /// The batch that was gathered, without those whose callers have given up.
+    /// Takes the gathered batch, excluding abandoned and expired commands.
     pub(crate) fn take(&mut self) -> Vec<PendingCommand> {
         let now = Instant::now();
         let claimed = self.gathered.drain(..).filter(PendingCommand::claim);
@@ -60,7 +58,7 @@ impl Batches {
         live
     }
 
-    /// Takes nothing more. Answers everybody who waits in the queue.
+    /// Closes the queue and fails all queued commands.
     pub(crate) fn stop(mut self) {
         self.queue.close();
         while let Ok(command) = self.queue.try_recv() {
@@ -72,8 +70,10 @@ impl Batches {
     }
 }
 
-/// Lets a batch of commands that can wait grow until it fills an entry or one of those on their way ends. An entry costs three nodes
-/// far more than a command in it. The caller has one of the `places`, and nobody else takes one.
+/// Extends `batch` until it fills a Raft entry, contains a command that cannot wait, or an in-flight batch completes.
+/// This pays off because replicating an entry costs far more than an extra command in it.
+///
+/// The caller must hold one of the `permits`, and no other task may acquire any.
 async fn fill<T>(
     batch: &mut Vec<T>,
     queue: &mut mpsc::UnboundedReceiver<T>,
@@ -124,7 +124,7 @@ mod tests {
             let mut filling = Box::pin(fill(&mut batch, &mut queue, &places, |_| true));
             assert!((&mut filling).now_or_never().is_none());
             give.send(2).unwrap();
-            assert!((&mut filling).now_or_never().is_none(), "two are no full entry");
+            assert!((&mut filling).now_or_never().is_none(), "two commands do not fill an entry");
             drop(other);
             assert!(filling.now_or_never().is_some());
         }
@@ -132,7 +132,7 @@ mod tests {
         assert_eq!(
             places.available_permits(),
             ON_THEIR_WAY - 1,
-            "all places are given back"
+            "fill must not leak permits"
         );
 
         let _other = places.acquire().await.unwrap();

@@ -1,4 +1,4 @@
-//! From a node that does not lead to the one that does: one stream that stays open, batches named by a number.
+//! Forwards commands to the leader over one long-lived stream. Responses are matched to batches by id.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,24 +20,23 @@ use crate::proposals::submission::PendingCommand;
 use crate::raft_log::proposal::COMMAND_BYTES;
 use crate::state::state_machine::Raft;
 
-/// Bytes of commands in one message, beyond its first command.
+/// Limit on the command bytes in one message. A message always holds at least one command.
 const BATCH_BYTES: usize = 4 << 20;
-/// How long opening a stream may take.
 const OPEN: Duration = Duration::from_secs(1);
 
-/// What became of a batch.
+/// The result of forwarding a batch.
 enum Forwarded {
-    /// The leader answered, once for each command.
+    /// The leader returned one result per command.
     Answers(Vec<Answer>),
-    /// It was never sent.
+    /// The batch was never sent.
     NotSent(String),
-    /// It was sent and no answer will come.
+    /// The batch was sent, but no usable response arrived.
     Lost(String),
-    /// The one command in it has this many bytes, which is too many.
+    /// The batch's only command exceeds the size limit. Holds its size in bytes.
     TooLarge(usize),
 }
 
-/// Forwards batches while another node leads.
+/// Forwards batches while another node is the leader.
 pub(crate) struct Forwarder {
     raft: Raft,
     peers: Peers,
@@ -46,7 +45,7 @@ pub(crate) struct Forwarder {
     stream: tokio::sync::Mutex<Option<Arc<LeaderStream>>>,
 }
 
-/// One open stream.
+/// An open proposal stream to the leader.
 struct LeaderStream {
     leader: u64,
     batches: mpsc::Sender<pb::ProposeBatch>,
@@ -66,7 +65,7 @@ impl Forwarder {
         }
     }
 
-    /// Sends commands to the leader and answers them, or has them tried again.
+    /// Sends commands to the leader, then completes or retries each of them.
     pub(crate) async fn forward(&self, leader: u64, commands: Vec<PendingCommand>) {
         for (commands, result) in self.send(leader, commands).await {
             match result {
@@ -115,7 +114,7 @@ impl Forwarder {
         results
     }
 
-    /// Sends a batch, or says why it was certainly not sent.
+    /// Sends a batch and returns the receiver for its response. An error means that it was definitely not sent.
     async fn hand_over(
         &self,
         stream: &LeaderStream,
@@ -124,7 +123,7 @@ impl Forwarder {
     ) -> Result<oneshot::Receiver<Vec<pb::ProposeAnswer>>, &'static str> {
         let mut leadership = self.leadership.clone();
         let closed = "the stream to the leader closed";
-        // A leader that takes nothing must not hold those who wait beyond their deadline.
+        // A stalled leader must not block callers past their deadline.
         let place = tokio::select! {
             biased;
             () = stream.closed.cancelled() => return Err(closed),
@@ -157,7 +156,7 @@ impl Forwarder {
                 Ok(_) => lost("the leader returned the wrong number of responses"),
                 Err(_) => lost("the connection to the leader was lost before it responded"),
             },
-            // Whoever leads now has it in its log, or not: the old leader would only keep the caller waiting.
+            // The outcome now depends on the new leader's log, so there is no point in waiting for the old leader.
             _ = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != stream.leader)) => {
                 lost("the leader changed before it responded")
             }
@@ -185,7 +184,7 @@ impl Forwarder {
         let responses = match timeout(OPEN, client.propose(request)).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return Err(format!("the leader cannot be reached: {}", status.message())),
-            Err(_) => return Err("the leader does not answer".to_owned()),
+            Err(_) => return Err("the leader does not respond".to_owned()),
         };
         let stream = Arc::new(LeaderStream {
             leader,
@@ -201,7 +200,7 @@ impl Forwarder {
 }
 
 impl LeaderStream {
-    /// `None` when the stream is closed and the batch was not sent.
+    /// Returns `None`, without sending the batch, if the stream is closed.
     fn send(
         &self,
         place: mpsc::Permit<'_, pb::ProposeBatch>,
@@ -224,12 +223,12 @@ impl LeaderStream {
             let Ok(Some(result)) = response else { break };
             let waiting = self.pending().as_mut().and_then(|pending| pending.remove(&result.id));
             if let Some(waiting) = waiting {
-                // Whoever asked may have stopped waiting.
+                // The caller may have stopped waiting.
                 let _ = waiting.send(result.answers);
             }
         }
         self.closed.cancel();
-        // Everyone who still waits learns that no answer comes.
+        // Dropping the senders fails all pending batches.
         *self.pending() = None;
     }
 
@@ -239,7 +238,6 @@ impl LeaderStream {
     }
 }
 
-/// When nobody waits for any of them any more.
 fn latest(commands: &[PendingCommand]) -> Instant {
     commands
         .iter()
@@ -248,7 +246,7 @@ fn latest(commands: &[PendingCommand]) -> Instant {
         .unwrap_or_else(Instant::now)
 }
 
-/// Messages of a bounded size. Commands that are too large are sorted out.
+/// Splits commands into messages of bounded size. Oversized commands are moved to `rejected`.
 fn split(
     commands: Vec<PendingCommand>,
     sorted_out: &mut Vec<(Vec<PendingCommand>, Forwarded)>,

@@ -1,23 +1,24 @@
-//! The way of a command to the log, from any node.
+//! The write path that takes a command from any node to the Raft log.
 //!
-//! Commands queue. As long as a batch is on its way, those of clients gather and go together with the next: as soon as they fill an
-//! entry, or when a batch ends. So batches are as large as the load is high, and a lone command waits for nobody. Those of actors
-//! never wait for company, because each is a step of a container's way and the next step waits for it. On the leader a batch is
-//! written to the log; elsewhere it is forwarded to the leader. A command that certainly had no effect is tried again until its
-//! deadline.
+//! Commands are queued and batched. While a batch is in flight, client commands accumulate until they fill a Raft entry
+//! or an in-flight batch completes. Batches therefore grow with load, and an idle node adds no delay. Commands from
+//! actors are sent immediately, because the next step in a container's screening waits for each of them.
 //!
-//! | file | idea |
+//! The leader appends batches to its log, and other nodes forward them to the leader. A command that definitely had no
+//! effect is retried until its deadline.
+//!
+//! | module | purpose |
 //! |---|---|
-//! | `admission` | what a member could not read stays out of the log |
-//! | `submission` | commands that somebody waits for, and the state of each |
-//! | `queue` | how many may wait or be on their way |
-//! | `batches` | how many go together |
-//! | `proposer` | where a batch goes |
-//! | `append` | on the leader: into the log |
-//! | `forward` | elsewhere: to the leader |
-//! | `retry` | what is tried again, and when |
-//! | `answer` | what a caller gets for a command, also from another node |
-//! | `stages` | where the time of a commit goes |
+//! | `admission` | rejects commands that need a newer cluster version |
+//! | `submission` | tracks the state of each pending command |
+//! | `queue` | bounds the queued and in-flight commands |
+//! | `batches` | groups commands into batches |
+//! | `proposer` | routes each batch |
+//! | `append` | appends to the log on the leader |
+//! | `forward` | forwards to the leader from other nodes |
+//! | `retry` | retry policy and backoff |
+//! | `command_result` | a command's result and its wire encoding |
+//! | `stages` | commit latency by stage |
 
 pub(crate) mod admission;
 pub(crate) mod answer;

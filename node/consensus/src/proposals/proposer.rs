@@ -1,4 +1,4 @@
-//! Where a batch goes: into the log on the leader, to the leader elsewhere, and back into the queue when there is none.
+//! Routes each batch: the leader appends it, and other nodes forward it. If there is no leader, the batch is requeued.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::proposals::retry::Retry;
 use crate::proposals::submission::PendingCommand;
 use crate::state::state_machine::Raft;
 
-/// Takes commands on any node and has them applied.
+/// Accepts commands on any node and dispatches them to the leader.
 pub(crate) struct Proposer {
     pub(crate) queue: Arc<Queue>,
     pub(crate) appender: Arc<Appender>,
@@ -25,13 +25,13 @@ pub(crate) struct Proposer {
     retry: Arc<Retry>,
     node: u64,
     leadership: watch::Receiver<Leadership>,
-    /// Held while a batch is handed to Raft, and by who hands leadership over.
+    /// Held while a batch is dispatched, and during a leadership transfer.
     turn: Mutex<()>,
 }
 
 impl Proposer {
-    /// A proposer whose queue takes `capacity` commands, and the batches that [`Proposer::run`] needs. `fatal` says why the node
-    /// has stopped, once it has.
+    /// Creates a proposer that queues up to `capacity` commands, and the batcher to pass to [`Proposer::run`]. `fatal`
+    /// receives the node's fatal error, if one occurs.
     pub(crate) fn new(
         raft: Raft,
         peers: Peers,
@@ -58,12 +58,13 @@ impl Proposer {
         (proposer, Batches::new(commands))
     }
 
-    /// Writes and forwards nothing until what is returned is dropped: commands wait instead of failing. Raft has what came before.
+    /// Pauses dispatching until the guard is dropped, so that commands wait instead of failing. On the leader, earlier
+    /// batches have reached Raft when this returns.
     pub(crate) async fn hold(&self) -> MutexGuard<'_, ()> {
         self.turn.lock().await
     }
 
-    /// Empties the queue until stopped.
+    /// Dispatches batches until `stop` is cancelled.
     pub(crate) async fn run(&self, mut batches: Batches, stop: CancellationToken) {
         while let Some(Some(place)) = stop.run_until_cancelled(batches.gather()).await {
             let Some(_turn) = stop.run_until_cancelled(self.turn.lock()).await else {
@@ -77,7 +78,7 @@ impl Proposer {
         batches.stop();
     }
 
-    /// Returns as soon as the next batch may go.
+    /// Hands off a batch without waiting for its results.
     async fn dispatch(&self, batch: Vec<PendingCommand>, place: OwnedSemaphorePermit) {
         let Some(batch) = self.retry.unless_stopped(batch) else {
             return;

@@ -1,5 +1,5 @@
-//! The queue of a node, bounded together with everything that is on its way from it. Streams may fill half of it; the other half is
-//! for those who do not wait.
+//! A node's proposal queue. Its capacity covers both queued and in-flight commands. Streaming clients may use half of
+//! it, which leaves the rest for callers that are rejected when the queue is full.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,16 +13,16 @@ use crate::proposals::answer::Answer;
 use crate::proposals::submission::{self, PendingCommand};
 use crate::raft_log::proposal::EncodedCommand;
 
-/// Bytes that one place in the queue is for, so that places bound memory too: larger commands take more of them.
+/// Large commands take one extra slot per this many bytes, so that the slot count also bounds memory.
 const PLACE: usize = 4096;
 
-/// Places that a stream has in the queue, until it is dropped.
+/// Queue capacity reserved by a streaming client. Released on drop.
 #[derive(Debug)]
 pub struct Room {
     _places: Option<OwnedSemaphorePermit>,
 }
 
-/// The queue, to put something in.
+/// The producing end of the proposal queue.
 pub(crate) struct Queue {
     commands: mpsc::UnboundedSender<PendingCommand>,
     all: Places,
@@ -30,7 +30,7 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    /// A queue of so many places, and the end from which it is emptied.
+    /// Creates a queue with `capacity` slots, and its receiver.
     pub(crate) fn new(capacity: usize) -> (Self, mpsc::UnboundedReceiver<PendingCommand>) {
         let (commands, queued) = mpsc::unbounded_channel();
         let queue = Queue {
@@ -41,7 +41,7 @@ impl Queue {
         (queue, queued)
     }
 
-    /// Puts commands into the queue and waits for all of their answers. All of them find a place, or none does.
+    /// Enqueues commands and waits for their results. If they do not all fit, all are rejected.
     pub(crate) async fn submit(
         &self,
         commands: Vec<EncodedCommand>,
@@ -65,14 +65,14 @@ impl Queue {
         answers.all().await
     }
 
-    /// Puts a command into the queue that has its place, perhaps not for the first time.
+    /// Enqueues or requeues a command whose slot is already reserved.
     pub(crate) fn put(&self, command: PendingCommand) {
         if let Err(refused) = self.commands.send(command) {
             refused.0.finish(Err(ProposeError::stopped("consensus was shut down")));
         }
     }
 
-    /// Waits for places in that half of the queue that streams may fill.
+    /// Waits for slots in the half of the queue that streams may use.
     pub(crate) async fn room(&self, commands: usize, bytes: usize) -> Room {
         let wanted = self.streams.wanted(commands.min(self.streams.capacity), bytes);
         // The semaphore is never closed.
@@ -81,7 +81,7 @@ impl Queue {
         }
     }
 
-    /// The same without waiting: nothing when they are not free, or others wait for them.
+    /// Like `reserve`, but returns `None` if too few slots are free or other callers are waiting.
     pub(crate) fn room_now(&self, commands: usize, bytes: usize) -> Option<Room> {
         let wanted = self.streams.wanted(commands.min(self.streams.capacity), bytes);
         let places = Arc::clone(&self.streams.free).try_acquire_many_owned(wanted).ok()?;
@@ -102,8 +102,8 @@ impl Places {
         }
     }
 
-    /// How many are taken by commands that have so many bytes together. One that is larger than the queue gets in when nothing
-    /// else is there.
+    /// Returns the slots needed by `commands` commands totalling `bytes`. The charge for size is capped at the
+    /// capacity, so that a very large command still fits in an empty queue.
     fn wanted(&self, commands: usize, bytes: usize) -> u32 {
         let by_size = commands.saturating_add(bytes / PLACE).min(self.capacity);
         u32::try_from(by_size.max(commands)).unwrap_or(u32::MAX)
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn large_commands_take_more_places_but_never_more_than_there_are() {
         let (many, few) = (Places::new(1000), Places::new(16));
-        assert_eq!(many.wanted(64, 64 * 60), 64, "small ones take one each");
+        assert_eq!(many.wanted(64, 64 * 60), 64, "small commands take one slot each");
         assert_eq!(many.wanted(1, 40 * PLACE), 41);
         assert_eq!(few.wanted(1, COMMAND_BYTES), 16);
         assert_eq!(few.wanted(17, 0), 17, "too many commands do not fit");

@@ -1,4 +1,4 @@
-//! Retries commands until their deadline, with exponential backoff: those that certainly had no effect, and idempotent ones.
+//! Retries commands with exponential backoff until their deadline, if they are idempotent or definitely had no effect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_m
 pub(crate) struct Retry {
     queue: Arc<Queue>,
     leadership: watch::Receiver<Leadership>,
-    /// Why the node has stopped, once it has.
+    /// The node's fatal error, if any.
     fatal: watch::Receiver<Option<String>>,
 }
 
@@ -36,7 +36,7 @@ impl Retry {
         }
     }
 
-    /// What was given, or nothing when the node has stopped: then all of it is answered.
+    /// If the node has stopped, fails all commands and returns `None`. Otherwise returns them unchanged.
     pub(crate) fn unless_stopped(&self, commands: Vec<PendingCommand>) -> Option<Vec<PendingCommand>> {
         let Some(reason) = self.fatal.borrow().clone() else {
             return Some(commands);
@@ -47,7 +47,7 @@ impl Retry {
         None
     }
 
-    /// Tries commands again that certainly had no effect, after a pause or as soon as the leadership changes.
+    /// Requeues commands that definitely had no effect, after a backoff delay or as soon as leadership changes.
     pub(crate) fn without_effect(&self, commands: Vec<PendingCommand>, why: &str) {
         let Some(commands) = self.unless_stopped(commands) else {
             return;
@@ -56,7 +56,7 @@ impl Retry {
         let mut pause = BACKOFF.max();
         let mut kept = Vec::with_capacity(commands.len());
         for mut command in commands {
-            // The node that sent it tries again: it may know the new leader before this one does.
+            // A forwarded command is retried by its origin, which may learn of the new leader before this node does.
             if command.forwarded() || command.deadline() <= now + BACKOFF.initial() {
                 command.finish(Err(no_leader(why)));
                 continue;
@@ -80,7 +80,8 @@ impl Retry {
         });
     }
 
-    /// No answer came. What is idempotent is tried again, and gets the first answer; the rest is unknown.
+    /// Handles commands whose response was lost. Idempotent commands are retried, and get their original outcome if
+    /// already applied. The others fail with an unknown outcome.
     pub(crate) fn without_answer(&self, commands: Vec<PendingCommand>, why: &str) {
         let soon = Instant::now() + BACKOFF.initial();
         let (mut again, mut rest) = (Vec::new(), Vec::new());
@@ -96,7 +97,7 @@ impl Retry {
     }
 }
 
-/// Says that commands may have had an effect.
+/// Fails commands that may or may not have been applied.
 pub(crate) fn unknown(commands: Vec<PendingCommand>, why: &str) {
     for command in commands {
         command.finish(Err(ProposeError::unknown(why)));

@@ -1,28 +1,29 @@
-//! Where the time of a commit goes on the node that leads, counted since it was started.
+//! The leader's commit latency by stage, accumulated since the node started.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// How often a stage was passed, and how long that took together.
+/// The accumulated latency of one stage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct StageTime {
-    /// How often.
+    /// Number of samples.
     pub count: u64,
-    /// How long, all times added.
+    /// Sum of all samples.
     pub total: Duration,
 }
 
-/// The stages of a round of commands, in their order. They add up to what the node itself needs; the way between client and
-/// node comes on top.
+/// The stages of a commit, in order. Together they make up the server-side latency, which excludes the network between
+/// client and node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CommitStages {
-    /// From being handed in until its round is taken from the queue; counted for each command.
+    /// From submission until the command's batch is dequeued. Sampled per command.
     pub queue: StageTime,
-    /// From there until a quorum has the entry on disk and apply begins. Counted for each entry, like what follows.
+    /// From dequeuing until the entry is durable on a quorum and starts to be applied. This and the later stages are
+    /// sampled per Raft entry.
     pub agree: StageTime,
-    /// Applying and showing it.
+    /// Applying the entry and publishing the new state to readers.
     pub apply: StageTime,
-    /// From there until the callers are woken.
+    /// From publishing the state until the callers are woken.
     pub answer: StageTime,
 }
 

@@ -1,4 +1,5 @@
-//! Commands that somebody waits for: handed in together, decided one by one, answered together.
+//! Tracks commands that were submitted together. They complete individually, and the caller receives all results at
+//! once.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,14 +11,13 @@ use crate::errors::{ProposeError, Reason};
 use crate::proposals::answer::Answer;
 use crate::raft_log::proposal::EncodedCommand;
 
-/// Where one command stands.
 #[derive(Debug)]
 enum Progress {
-    /// In the queue of this node; nobody else has seen it.
+    /// Waiting in this node's queue. It has had no effect.
     Queued,
-    /// On its way: it may take effect.
+    /// In flight, so it may take effect.
     Sent,
-    /// Its caller gave up while it was in the queue.
+    /// The caller has stopped waiting, so the command must not be sent.
     Abandoned,
     Answered(Answer),
 }
@@ -25,20 +25,20 @@ enum Progress {
 #[derive(Debug)]
 struct Submission {
     progress: Mutex<Vec<Progress>>,
-    /// Commands without an answer.
+    /// Number of commands without a result.
     left: AtomicUsize,
     answered: Mutex<Option<oneshot::Sender<()>>>,
     begun: Instant,
     deadline: Instant,
-    /// Came from another node: not sent on, that node knows better.
+    /// Whether a peer forwarded these commands. They are not forwarded again: the origin retries instead.
     forwarded: bool,
-    /// Holds the places in the queue as long as anybody can still use them.
+    /// Holds the queue slots until the caller and all commands are done.
     _places: OwnedSemaphorePermit,
 }
 
 impl Submission {
     fn progress(&self) -> MutexGuard<'_, Vec<Progress>> {
-        // A state is replaced as a whole; a panic cannot leave half of one.
+        // Poisoning can be ignored, because each state is replaced in a single assignment.
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -52,20 +52,20 @@ impl Submission {
         if self.left.fetch_sub(1, Ordering::AcqRel) == 1 {
             let answered = self.answered.lock().unwrap_or_else(PoisonError::into_inner).take();
             if let Some(answered) = answered {
-                // The caller may have gone.
+                // The caller may have stopped waiting.
                 let _ = answered.send(());
             }
         }
     }
 }
 
-/// One command on its way. Dropped without an answer, it is answered with "unknown".
+/// A queued or in-flight command. Dropping it without calling `finish` reports an unknown outcome.
 #[derive(Debug)]
 pub(crate) struct PendingCommand {
     pub(crate) encoded: EncodedCommand,
-    /// How often it was tried.
+    /// Number of attempts so far.
     pub(crate) attempts: u32,
-    /// An earlier try may have taken effect, so that only an outcome says what became of it.
+    /// An earlier attempt may have taken effect, so later errors must be reported as an unknown outcome.
     doubtful: bool,
     index: usize,
     submission: Option<Arc<Submission>>,
@@ -81,7 +81,6 @@ impl PendingCommand {
             .map_or_else(Instant::now, |submission| submission.deadline)
     }
 
-    /// When it was handed in.
     pub(crate) fn begun(&self) -> Instant {
         self.submission()
             .map_or_else(Instant::now, |submission| submission.begun)
@@ -91,7 +90,7 @@ impl PendingCommand {
         self.submission().is_some_and(|submission| submission.forwarded)
     }
 
-    /// An answer to one of its tries did not come. Returns whether it is safe to try it again.
+    /// Records that an attempt got no response. Returns whether the command is safe to retry.
     pub(crate) fn doubt(&mut self) -> bool {
         self.doubtful = true;
         self.encoded.idempotent
@@ -111,7 +110,7 @@ impl PendingCommand {
         }
     }
 
-    /// Takes the command out of the queue. False when its caller gave up before.
+    /// Marks the command as sent. Returns `false` if its caller has already given up.
     pub(crate) fn claim(&self) -> bool {
         let Some(submission) = self.submission() else {
             return false;
@@ -127,7 +126,7 @@ impl PendingCommand {
         queued
     }
 
-    /// Puts it back: it certainly had no effect, unless an earlier try may have had one.
+    /// Marks the command as queued again after an attempt that had no effect. An in-doubt command stays marked as sent.
     pub(crate) fn unclaim(&self) {
         if self.doubtful {
             return;
@@ -151,13 +150,13 @@ impl Drop for PendingCommand {
     }
 }
 
-/// The answers to commands that were handed in together.
+/// The caller's handle for awaiting a submission's results.
 pub(crate) struct PendingAnswers {
     submission: Arc<Submission>,
     answered: oneshot::Receiver<()>,
 }
 
-/// Commands that are to be decided, and what waits for all of their answers.
+/// Creates the pending commands of a submission, and the handle for awaiting their results.
 pub(crate) fn submit(
     commands: Vec<EncodedCommand>,
     deadline: Instant,
@@ -189,7 +188,7 @@ pub(crate) fn submit(
 }
 
 impl PendingAnswers {
-    /// All of them, in the order of the commands, at the deadline at the latest.
+    /// Waits until all commands complete or the deadline passes. Returns the results in submission order.
     pub(crate) async fn all(self) -> Vec<Answer> {
         let PendingAnswers { submission, answered } = self;
         if submission.left.load(Ordering::Acquire) > 0 {
@@ -249,9 +248,9 @@ mod tests {
         let (commands, waiting) = three(Duration::from_secs(5));
         for (number, mut command) in commands.into_iter().enumerate() {
             assert!(command.claim());
-            assert!(!command.doubt(), "the ledger does not know compare-and-set again");
+            assert!(!command.doubt(), "compare-and-set commands are not idempotent");
             command.unclaim();
-            assert!(command.claim(), "it may be tried again all the same");
+            assert!(command.claim(), "an in-doubt command can be claimed again");
             match number {
                 0 => command.finish(applied(7)),
                 1 => command.finish(Err(ProposeError::not_applied(Reason::NoLeader, "gone"))),
@@ -286,7 +285,7 @@ mod tests {
         assert!(matches!(answers[0], Err(ProposeError::NotApplied { .. })));
         assert!(matches!(answers[1], Err(ProposeError::Unknown { .. })));
         assert!(matches!(answers[2], Err(ProposeError::NotApplied { .. })));
-        assert!(!commands[0].claim(), "its caller was told that it had no effect");
+        assert!(!commands[0].claim(), "a command reported as not applied must not be sent");
     }
 
     #[tokio::test]

@@ -22,7 +22,7 @@ const CRC_TABLE: [u32; 256] = {
     table
 };
 
-/// The byte with the flipped bit, in the content or in its checksum.
+/// The offset of the byte with the flipped bit, within the content or within the checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flipped {
     Content(usize),
@@ -73,12 +73,12 @@ mod tests {
         }
         for bit in 0..32 {
             let found = flipped_bit(b"place", &content, checksum ^ 1 << bit);
-            assert_eq!(found, Some(Flipped::Check(3 - bit / 8)), "bit {bit} of the check");
+            assert_eq!(found, Some(Flipped::Check(3 - bit / 8)), "bit {bit} of the checksum");
         }
         assert_eq!(
             flipped_bit(b"plact", &content, checksum),
             None,
-            "what is before is as it should be"
+            "the prefix is assumed to be intact"
         );
         assert_eq!(flipped_bit(b"place", &[0; 90], checksum), None);
     }

@@ -1,6 +1,6 @@
-//! What the log holds, in memory: vote, bounds, where each entry is, and the newest entries themselves.
+//! The Raft log's in-memory state: the vote, the log bounds, each entry's position, and a cache of the newest entries.
 //!
-//! The same code follows the calls of a running node and the records of a log that is opened, so both give the same state.
+//! Live writes and recovery both go through this code, so they produce the same state.
 
 use std::collections::VecDeque;
 use std::io;
@@ -10,42 +10,43 @@ use crate::raft_log::segment::{Change, SegmentHeader};
 use crate::raft_log::types::{LogId, Vote};
 use crate::storage::encoding::invalid;
 
-/// A place in the log. Later records have greater places.
+/// A record's position on disk. Positions increase in write order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Position {
     /// Number of the segment.
     pub(super) segment: u64,
-    /// Offset in it, bytes.
+    /// Byte offset within the segment.
     pub(super) offset: u32,
 }
 
-/// One entry.
+/// An entry's id, location and cached record.
 #[derive(Debug, Clone)]
 pub(super) struct Slot {
     pub(super) id: LogId,
     pub(super) position: Position,
-    /// Of its record on disk, bytes.
+    /// Size of the record on disk, in bytes.
     pub(super) length: u32,
-    /// `None` once it is on disk only.
+    /// `None` once evicted from the cache.
     pub(super) record: Option<Record>,
 }
 
-/// The state of the log after some of its changes.
+/// The log state that results from applying a sequence of changes.
 #[derive(Debug, Default, Clone)]
 pub(super) struct LogContents {
     pub(super) vote: Option<Vote>,
     pub(super) purged: Option<LogId>,
     pub(super) committed: Option<LogId>,
-    /// Id of the entry before the first slot. Above `purged` only while a log is opened whose first segments are gone.
+    /// Id of the entry before the first slot. Exceeds `purged` only during recovery, if earlier segments have been
+    /// deleted.
     before: Option<LogId>,
     slots: VecDeque<Slot>,
-    /// How many slots at the front are on disk only.
+    /// Number of leading slots whose records have been evicted.
     evicted: usize,
     cached_bytes: usize,
 }
 
 impl LogContents {
-    /// The state that a segment begins with.
+    /// Returns the state at the start of a segment.
     pub(super) fn of(header: &SegmentHeader) -> Self {
         LogContents {
             vote: header.vote,
@@ -56,7 +57,7 @@ impl LogContents {
         }
     }
 
-    /// The header of a segment that begins now.
+    /// Builds the header for a new segment from the current state.
     pub(super) fn header(&self, number: u64, capacity: u64) -> SegmentHeader {
         SegmentHeader {
             number,
@@ -69,23 +70,23 @@ impl LogContents {
         }
     }
 
-    /// Id of the last entry, purged ones included.
+    /// Returns the id of the last entry, even if it was purged.
     pub(super) fn last(&self) -> Option<LogId> {
         self.slots.back().map_or(self.before, |slot| Some(slot.id))
     }
 
-    /// Segment of the first entry that is left.
+    /// Returns the segment of the first unpurged entry.
     pub(super) fn first_segment(&self) -> Option<u64> {
         self.slots.front().map(|slot| slot.position.segment)
     }
 
-    /// Entries that are missing because the segments before the first one are gone and were not purged.
+    /// Returns the last entry that was in a deleted segment but never purged, which indicates data loss.
     pub(super) fn missing(&self) -> Option<LogId> {
         self.before
             .filter(|before| self.purged.is_none_or(|purged| purged.index < before.index))
     }
 
-    /// Takes a change that is written at a place.
+    /// Applies a change whose record is at `position`.
     pub(super) fn take(&mut self, change: &Change, position: Position) -> io::Result<()> {
         match change {
             Change::Entry(id, record) => self.append(*id, record.clone(), position, change.len()?),
@@ -159,7 +160,8 @@ impl LogContents {
         }
     }
 
-    /// Drops the oldest entries from memory until no more than `limit` bytes are left, but none from `end` on.
+    /// Evicts the oldest cached records until at most `limit` bytes remain. Records at or after `end` are never
+    /// evicted.
     pub(super) fn evict(&mut self, limit: usize, end: Position) {
         while self.cached_bytes > limit
             && let Some(slot) = self.slots.get_mut(self.evicted)
@@ -237,7 +239,7 @@ mod tests {
         assert_eq!(contents.last(), Some(log_id(2, 1, 50)));
         assert!(indexes(&contents, 0, 100).is_empty());
         add(&mut contents, 51).unwrap();
-        // Going back is not possible.
+        // The purge point never moves backwards.
         contents.purge(log_id(1, 1, 10));
         assert_eq!(contents.purged, Some(log_id(2, 1, 50)));
     }

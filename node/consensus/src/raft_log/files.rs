@@ -1,9 +1,11 @@
-//! The files of the log: made ahead of the writer, used again after they were purged.
+//! Preallocates and recycles the Raft log's segment files.
 //!
-//! A segment is `<number>.log`, 20 digits. The file for the next number is made while the last one still has room: filled with
-//! zeros, so that the writer never waits for the file system to find blocks, and synced with its folder, so that a sync of
-//! its data is enough later. A segment that is no longer needed becomes `<number>.spare` and is renamed when its turn comes:
-//! its blocks are there already. Only its header is wiped; its old records are not valid under another number.
+//! A segment is named `<number>.log`, with 20 digits. The next segment's file is prepared before the current one is
+//! full. It is zero-filled, so that the writer never waits for block allocation, and synced along with its directory,
+//! so that later writes only need a data sync.
+//!
+//! A purged segment is renamed to `<number>.spare`, so that a later segment can reuse its blocks. Only its header is
+//! wiped, because its old records are invalid under a new segment number.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,24 +18,22 @@ use crate::raft_log::settings::LogSettings;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, RandomAccess};
 
-/// Spare files that are kept.
 const SPARES: usize = 2;
-/// Capacity of the first segment. Each one has four times that of the one before, up to the configured size, so that a log
-/// that is hardly used stays small.
+/// Each later segment is four times larger, up to the configured size, so that a lightly used log stays small.
 const FIRST: u64 = 1 << 20;
-/// Capacities are multiples of this, and so is what has been written of a file at any time.
+/// Segment capacities and the end of each batch write are aligned to this size.
 pub(super) const BLOCK: u64 = 4096;
 
-/// An open file of the log.
+/// An open segment file.
 pub(super) struct Segment {
     pub(super) number: u64,
     pub(super) path: PathBuf,
-    /// Length, bytes.
+    /// File length in bytes.
     pub(super) capacity: u64,
     pub(super) file: Arc<dyn RandomAccess>,
 }
 
-/// What a file name in the log's folder means.
+/// A parsed file name in the log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Named {
     Segment(u64),
@@ -59,7 +59,7 @@ impl Named {
     }
 }
 
-/// Capacity of a segment that has to hold a record of `record` bytes, bytes.
+/// Returns the capacity of segment `number` in bytes, enlarged if necessary to fit a record of `record_bytes`.
 pub(super) fn capacity(settings: &LogSettings, number: u64, record: u32) -> u64 {
     let grown = FIRST << (2 * number.saturating_sub(1).min(16));
     let usual = grown.min(settings.segment_bytes).max(BLOCK);
@@ -67,7 +67,7 @@ pub(super) fn capacity(settings: &LogSettings, number: u64, record: u32) -> u64 
     usual.max(needed).next_multiple_of(BLOCK)
 }
 
-/// The folder, and what of it is not in use.
+/// The log directory, with its pool of spare files and its total size.
 pub(super) struct Folder {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -86,12 +86,12 @@ impl Folder {
         }
     }
 
-    /// Length of all files, bytes.
+    /// Returns the total size of all files in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// Counts files that were found.
+    /// Initializes the size and the spare pool from the files found during recovery.
     pub(super) fn found(&self, segments: u64, spares: Vec<(u64, u64)>) {
         let spare_bytes: u64 = spares.iter().map(|(_, length)| length).sum();
         self.bytes.store(segments + spare_bytes, Ordering::Relaxed);
@@ -102,7 +102,7 @@ impl Folder {
         &self.path
     }
 
-    /// The file for a segment, empty of valid records and durable. Blocks for as long as it takes to write it.
+    /// Creates or recycles a durable segment file that contains no valid records. Blocks.
     pub(super) fn prepare(&self, number: u64, capacity: u64) -> io::Result<Segment> {
         let path = Named::Segment(number).path(&self.path);
         let spare = {
@@ -119,7 +119,7 @@ impl Folder {
             self.disk.sync_dir(&self.path)?;
             Ok(file)
         });
-        let file = file.map_err(|error| within("cannot make", &path, error))?;
+        let file = file.map_err(|error| within("cannot create", &path, error))?;
         Ok(Segment {
             number,
             path,
@@ -137,21 +137,21 @@ impl Folder {
 
     fn fill(&self, path: &Path, capacity: u64) -> io::Result<Arc<dyn RandomAccess>> {
         let file = self.disk.zeros(path, capacity).inspect_err(|_| {
-            // Half a file would keep space that others need. Removing it can fail as well; the next start does it then.
+            // Free the space of the partial file. If this fails too, the file is removed at the next startup.
             let _ = self.disk.remove(path);
         })?;
         self.bytes.fetch_add(capacity, Ordering::Relaxed);
         Ok(file)
     }
 
-    /// Takes segments whose entries are all purged.
+    /// Recycles or deletes fully purged segments.
     pub(super) fn retire(&self, segments: Vec<Arc<Segment>>) -> io::Result<()> {
         for segment in segments {
             let Segment {
                 number, path, capacity, ..
             } = &*segment;
             let mut spares = self.spares.lock().unwrap_or_else(PoisonError::into_inner);
-            // A file that somebody still reads must not change.
+            // Do not recycle a file that a reader still holds, because it would be overwritten.
             let retired = if spares.len() < SPARES && Arc::strong_count(&segment) == 1 {
                 let renamed = self.disk.rename(path, &Named::Spare(*number).path(&self.path));
                 renamed.map(|()| spares.push((*number, *capacity)))
@@ -167,7 +167,7 @@ impl Folder {
     }
 }
 
-/// An error with the file it is about.
+/// Adds the failed action and the file path to an I/O error.
 pub(super) fn within(doing: &str, path: &Path, error: io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{doing} {}: {error}", path.display()))
 }
@@ -181,7 +181,7 @@ enum Job {
     Retire(Vec<Arc<Segment>>),
 }
 
-/// Makes and retires files beside the writer: on a thread of its own, or in place where there are no threads.
+/// Prepares and retires segment files on a background thread, or inline with `Blocking::Inline`.
 pub(super) struct Helper {
     folder: Arc<Folder>,
     thread: Option<(mpsc::Sender<Job>, JoinHandle<()>)>,
@@ -195,7 +195,7 @@ impl Helper {
             Blocking::Threads => {
                 let (jobs, queue) = mpsc::channel();
                 let folder = Arc::clone(&folder);
-                #[allow(clippy::disallowed_methods, reason = "the helper's own thread")]
+                #[allow(clippy::disallowed_methods, reason = "the allocator's own thread")]
                 let thread = std::thread::Builder::new()
                     .name("raft-log-files".to_owned())
                     .spawn(move || queue.into_iter().for_each(|job| run(&folder, job)))?;
@@ -209,7 +209,7 @@ impl Helper {
         })
     }
 
-    /// Begins to make the file for a segment, unless that has begun.
+    /// Starts preparing a segment file, unless one is already pending.
     pub(super) fn prepare(&mut self, number: u64, capacity: u64) {
         if self.coming.is_none() {
             let (done, coming) = mpsc::channel();
@@ -218,12 +218,14 @@ impl Helper {
         }
     }
 
-    /// The file for a segment. Waits for it if it is being made, and makes it here if it is not.
+    /// Returns the file for a segment. Waits for the pending file if there is one, and otherwise creates it on this
+    /// thread.
     pub(super) fn next(&mut self, number: u64, capacity: u64) -> io::Result<Segment> {
         let coming = self.coming.take();
         match coming.and_then(|coming| coming.recv().ok()) {
             Some(Ok(segment)) if segment.number == number && segment.capacity == capacity => Ok(segment),
-            // It was too small for one large entry, or there was no space then and perhaps is now.
+            // No file was prepared, it is too small for a large entry, or preparing it failed (disk space may have been
+            // freed since).
             _ => {
                 let path = Named::Segment(number).path(self.folder.path());
                 if self.folder.disk.exists(&path) {
@@ -234,14 +236,14 @@ impl Helper {
         }
     }
 
-    /// Takes segments whose entries are all purged, durably so.
+    /// Schedules segments for recycling or deletion. The purge of all their entries must be durable.
     pub(super) fn retire(&self, segments: Vec<Arc<Segment>>) {
         self.give(Job::Retire(segments));
     }
 
     fn give(&self, job: Job) {
         match &self.thread {
-            // The thread ends only with its channel.
+            // The thread runs until this sender is dropped.
             Some((jobs, _)) => drop(jobs.send(job)),
             None => run(&self.folder, job),
         }
@@ -249,7 +251,7 @@ impl Helper {
 }
 
 impl Folder {
-    /// Removes a file that holds nothing.
+    /// Deletes an unused segment file.
     pub(super) fn discard(&self, path: &Path) -> io::Result<()> {
         let length = self.disk.len(path)?;
         self.disk
@@ -264,7 +266,7 @@ impl Drop for Helper {
     fn drop(&mut self) {
         if let Some((jobs, thread)) = self.thread.take() {
             drop(jobs);
-            // A panic there has been printed, and who waits for a file has made it.
+            // Ignore a panic: it has already been printed, and `take_segment` falls back to creating the file itself.
             let _ = thread.join();
         }
     }
@@ -273,11 +275,11 @@ impl Drop for Helper {
 fn run(folder: &Folder, job: Job) {
     match job {
         Job::Prepare { number, capacity, done } => {
-            // Nobody waits any more when the log is being closed.
+            // The receiver is gone if the log is closing.
             let _ = done.send(folder.prepare(number, capacity));
         }
         Job::Retire(segments) => {
-            // They are tried again at the next start; until then they only take room.
+            // Leftover files only waste space, and are retried at the next startup.
             if let Err(error) = folder.retire(segments) {
                 tracing::warn!(%error, "cannot remove obsolete Raft log files");
             }

@@ -1,24 +1,27 @@
-//! The Raft log and the vote: one stream of checksummed records in segments that are made ahead.
+//! Storage for Raft entries and votes: a write-ahead log of checksummed records in preallocated segment files.
 //!
-//! Votes, entries, truncations and purges are written in the order in which openraft asked for them, by one writer that syncs
-//! once for all that has gathered. What is promised to openraft: an appended entry is readable when `append` returns and
-//! durable when its callback runs; a vote is durable when its call returns; truncations and purges are durable no later than
-//! what is asked for after them; the committed index is a hint and costs no sync. A failed write or sync is final: every
-//! later call fails, because nobody knows what the disk holds.
+//! A single writer stores votes, entries, truncations and purges in the order that openraft requests them, with one
+//! sync per batch.
 //!
-//! | file | idea |
+//! An appended entry is readable when `append` returns, and durable when its callback runs. A vote is durable when
+//! `save_vote` returns. Truncations and purges are durable no later than subsequent writes. The committed index is only
+//! a hint, and never triggers a sync.
+//!
+//! After a failed write or sync, the state on disk is unknown, so every later call fails.
+//!
+//! | module | purpose |
 //! |---|---|
-//! | `types` | the types that openraft is instantiated with |
-//! | `proposal` | the commands of one entry as bytes |
-//! | `record` | an entry as bytes |
-//! | `segment` | a file as bytes |
-//! | `contents` | what the log holds, with its newest entries |
-//! | `queue` | what waits to be written, and the lock |
-//! | `writer` | batches and syncs |
-//! | `files` | segments made ahead and used again |
-//! | `recovery` | opening: what a crash can leave, and what is damage |
-//! | `bit_flip` | telling a flipped bit from a torn write |
-//! | `settings` | sizes |
+//! | `types` | openraft type configuration |
+//! | `proposal` | encoding of an entry's commands |
+//! | `record` | encoding of an entry's payload |
+//! | `segment` | segment file format |
+//! | `contents` | in-memory state and entry cache |
+//! | `queue` | write queue shared by callers and the writer |
+//! | `writer` | group commit |
+//! | `files` | segment preallocation and recycling |
+//! | `recovery` | replay at startup; torn writes versus corruption |
+//! | `bit_flip` | distinguishes a bit flip from a torn write |
+//! | `settings` | segment and cache sizes |
 
 mod bit_flip;
 mod contents;
@@ -62,12 +65,13 @@ use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
-/// The most that one read for replication returns, bytes of payload.
+/// Size limit for one read of entries to replicate.
 const READ_BYTES: usize = 1 << 20;
-/// Largest `segment_bytes`: offsets have 32 bits, and one large entry may come on top.
+/// Upper bound for `segment_bytes`. Offsets are 32 bits wide and must also leave room for one large entry.
 const SEGMENT_MAX: u64 = 1 << 30;
 
-/// The log of one node. Clones share it. Its writer ends with [`LogStore::close`] or when the last clone is dropped.
+/// A node's Raft log. Clones share the same log. The writer stops on [`LogStore::close`] or when the last clone is
+/// dropped.
 #[derive(Clone)]
 pub(crate) struct LogStore {
     owner: Arc<Owner>,
@@ -81,10 +85,10 @@ struct Owner {
 }
 
 impl LogStore {
-    /// Opens the log in a folder, or makes it where none was `begun` before. Replays it, so this blocks. With
-    /// [`Blocking::Inline`] it needs a tokio runtime.
+    /// Opens and replays the log in `folder`. A missing log is created, unless `must_exist` is set. Blocks. Requires a
+    /// tokio runtime with [`Blocking::Inline`].
     ///
-    /// What a crash left unfinished at the very end is removed; any other damage is an error of kind `InvalidData`.
+    /// A torn write at the end of the log is truncated. Any other damage fails with `InvalidData`.
     pub(crate) fn open(
         disk: &Arc<dyn Disk>,
         folder: &Path,
@@ -114,7 +118,7 @@ impl LogStore {
             Blocking::Threads => {
                 #[allow(clippy::disallowed_methods, reason = "the writer's own thread")]
                 let thread = std::thread::Builder::new().name("raft-log".to_owned()).spawn(move || {
-                    // Told when the writer is gone with all of its files, also after a panic.
+                    // Dropping this signals that the writer has released its files, even after a panic.
                     let _alive = alive;
                     writer.run_on_thread();
                 })?;
@@ -131,24 +135,25 @@ impl LogStore {
         })
     }
 
-    /// Bytes on disk, files kept for later use included.
+    /// Returns the size on disk in bytes, including spare and preallocated files.
     pub(crate) fn disk_bytes(&self) -> u64 {
         self.owner.queue.folder.bytes()
     }
 
-    /// Index of the last entry that was removed behind a snapshot, and index of the last entry of all.
+    /// Returns the last purged index and the last log index.
     pub(crate) fn reach(&self) -> io::Result<(Option<u64>, Option<u64>)> {
         let reach = |state: &mut QueueState| (state.contents.purged, state.contents.last());
         let (purged, last) = self.owner.queue.look(reach)?;
         Ok((purged.map(|id| id.index), last.map(|id| id.index)))
     }
 
-    /// Takes every entry for committed, so that all of them are applied at this start. Only for a copy that rejoins no cluster.
+    /// Marks every entry as committed, so that all are applied during this startup. Only safe for a copy that will
+    /// never rejoin its cluster.
     pub(crate) fn commit_all(&self) -> io::Result<()> {
         self.owner.queue.look(|state| state.hint = state.contents.last())
     }
 
-    /// Whether nothing was ever written: no entry and no vote.
+    /// Returns whether no entry or vote was ever written.
     pub(crate) fn is_blank(&self) -> io::Result<bool> {
         let blank = |state: &mut QueueState| {
             let contents = &state.contents;
@@ -157,21 +162,21 @@ impl LogStore {
         self.owner.queue.look(blank)
     }
 
-    /// Writes and syncs what is queued and ends the writer; later calls fail. Returns when no file of the log is in use any
-    /// more, but for reads that have begun.
+    /// Writes and syncs the queued changes, then stops the writer. Later calls fail. Once this returns, only reads
+    /// already in progress still use the log's files.
     pub(crate) async fn close(&self) {
         self.owner.queue.close();
         let mut ended = self.owner.ended.clone();
-        // An error is the end of the sender, which is what is waited for.
+        // `changed` fails once the writer has exited and dropped the sender.
         while ended.changed().await.is_ok() {}
     }
 
-    /// Like [`LogStore::close`] for where nothing can be awaited: waits for a writer that is a thread.
+    /// The synchronous form of [`LogStore::close`]. Only waits for the writer if it runs on a thread.
     pub(crate) fn end(&self) {
         self.owner.end();
     }
 
-    /// Reads entries that may be on disk only.
+    /// Loads entries from the cache or, if they were evicted, from disk.
     async fn fetch(&self, found: Vec<StoredEntry>) -> io::Result<Vec<Entry>> {
         if found
             .iter()
@@ -189,7 +194,7 @@ impl Owner {
         self.queue.close();
         let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(thread) = thread {
-            // A panic there has been printed, and everybody who waited was told.
+            // Ignore a panic: it has already been printed, and all waiters have received an error.
             let _ = thread.join();
         }
     }
@@ -201,7 +206,7 @@ impl Drop for Owner {
     }
 }
 
-/// An entry of a read.
+/// An entry that has been located, and can be loaded without holding the lock.
 struct StoredEntry {
     id: LogId,
     content: EntrySource,
@@ -271,7 +276,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         let found = self.owner.queue.look(|state| {
             let mut bytes = 0;
             let slots = state.contents.range(start, end).enumerate();
-            // At least one, however large: an empty answer would stall replication.
+            // Return at least one entry, however large, because an empty result would stall replication.
             let slots = slots.take_while(|(at, slot)| {
                 bytes += slot.length as usize;
                 *at == 0 || bytes <= READ_BYTES
@@ -313,13 +318,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             state.wait(Waiter::Change(done));
             Ok(())
         })?;
-        // Whoever waits is told, also when the writer fails.
-        durable.await.unwrap_or_else(|_| Err(invalid("the log forgot a vote")))
+        // Waiters always receive a result, even if the writer fails.
+        durable.await.unwrap_or_else(|_| Err(invalid("the vote write was dropped")))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.owner.queue.look(|state| {
-            // A hint for the next start. After a snapshot was installed it can lie outside of the log: then it is not needed.
+            // This is only a hint for the next startup. After a snapshot install it can be past the end of the log, and
+            // is then not needed.
             if committed > state.hint && committed <= state.contents.last() {
                 state.hint = committed;
             }
@@ -358,7 +364,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             if Some(upto.index) <= state.contents.purged.map(|id| id.index) {
                 return Ok(());
             }
-            #[allow(clippy::redundant_locals, reason = "it is one only where nothing is planted")]
+            #[allow(clippy::redundant_locals, reason = "only redundant in builds without mutants")]
             let upto = portcullis_domain::mutant!(
                 PurgesTooMuch,
                 {

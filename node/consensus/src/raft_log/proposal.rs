@@ -1,4 +1,5 @@
-//! The commands of one Raft entry as bytes: `u16 count`, then for each `u32 length` and canonical bytes. Big-endian.
+//! The encoding of a Raft entry's commands: a `u16` count, then each command's `u32` length and canonical bytes.
+//! Integers are big-endian.
 
 use std::io;
 
@@ -10,27 +11,28 @@ use portcullis_domain::id::Timestamp;
 use crate::raft_log::types::Proposal;
 use crate::storage::encoding::{get_bytes, invalid, nothing_left, short};
 
-/// Commands in one entry at most.
 pub(crate) const COMMANDS: usize = 64;
-/// An entry of this many bytes takes no further command.
+/// An entry is full once it reaches this size.
 pub(crate) const BYTES: usize = 1 << 20;
-/// The largest command, bytes. Keeps an entry with some company below the message limit.
+/// Keeps an entry below the message size limit, even if it also holds other commands.
 pub(crate) const COMMAND_BYTES: usize = 4 << 20;
 
-/// A command on its way to the log, in the bytes that the entry will hold but for the leader's time.
+/// A command encoded as it will appear in the log, except for the timestamp, which the leader sets.
 #[derive(Debug, Clone)]
 pub(crate) struct EncodedCommand {
     pub(crate) bytes: Bytes,
-    /// Does the ledger know it again when it comes twice? Compare-and-set is refused then, although it took effect.
+    /// Whether the ledger deduplicates this command. A repeated compare-and-set is refused instead, even if the first
+    /// attempt succeeded.
     pub(crate) idempotent: bool,
-    /// Did a client send it? Those of actors are steps of a chain: the next one is made when this one is applied.
+    /// Whether a client sent this command. Actors' commands are latency-sensitive, because each is only issued after
+    /// the previous one is applied.
     pub(crate) by_client: bool,
 }
 
 impl EncodedCommand {
-    /// Encodes commands into one piece of memory.
+    /// Encodes commands into one shared buffer.
     pub(crate) fn all(commands: &[Command]) -> Vec<Self> {
-        // What most have; growing step by step costs more than writing.
+        // 512 bytes fits most commands, and growing the buffer costs more than encoding.
         let mut out = Vec::with_capacity(commands.len() * 512);
         let ends: Vec<usize> = commands
             .iter()
@@ -49,7 +51,7 @@ impl EncodedCommand {
         commands.iter().zip(ends).map(encode).collect()
     }
 
-    /// Takes the bytes of a command that another node sent, if they are one.
+    /// Validates an encoded command received from a peer.
     pub(crate) fn checked(bytes: Bytes) -> Result<Self, CodecError> {
         let command = codec::from_bytes(&bytes)?;
         Ok(Self {
@@ -71,7 +73,7 @@ fn by_client(command: &Command) -> bool {
     matches!(command.body, CommandBody::External(_))
 }
 
-/// An entry that is being put together. The same bytes go to disk, cache and wire.
+/// Builds an entry's payload. The same bytes are used on disk, in the cache and on the wire.
 #[derive(Debug, Default)]
 pub(crate) struct EntryBuilder {
     commands: Vec<Bytes>,
@@ -79,7 +81,7 @@ pub(crate) struct EntryBuilder {
 }
 
 impl EntryBuilder {
-    /// Adds a command. The error is its size, when that is too large; the entry is then as it was.
+    /// Adds a command. If it is too large, returns its size as the error and leaves the entry unchanged.
     pub(crate) fn push(&mut self, command: &EncodedCommand) -> Result<(), usize> {
         let size = command.bytes.len();
         if size > COMMAND_BYTES {
@@ -90,14 +92,14 @@ impl EntryBuilder {
         Ok(())
     }
 
-    /// Has it all that one entry may have?
+    /// Returns whether the entry has reached its command or size limit.
     pub(crate) fn is_full(&self) -> bool {
         self.commands.len() >= COMMANDS || self.size >= BYTES
     }
 
-    /// The entry, all of its commands stamped with the leader's time; a new one begins.
+    /// Returns the entry, with every command timestamped `at`, and resets the builder.
     pub(crate) fn finish(&mut self, at: Timestamp) -> Proposal {
-        // To the byte, because the cache of the log keeps it.
+        // Allocate the exact size, because the log's cache retains this buffer.
         let mut out = Vec::with_capacity(2 + std::mem::take(&mut self.size));
         out.put_u16(self.commands.len() as u16);
         for command in self.commands.drain(..) {
@@ -111,7 +113,7 @@ impl EntryBuilder {
 }
 
 impl Proposal {
-    /// The commands, in their order.
+    /// Decodes the commands, in order.
     pub(crate) fn commands(&self) -> io::Result<Vec<Command>> {
         let mut rest = self.0.clone();
         let count = rest.try_get_u16().map_err(short)?;
@@ -156,7 +158,7 @@ mod tests {
         let at = Timestamp(1_000_000);
         let stamped: Vec<Command> = commands.into_iter().map(|command| Command { at, ..command }).collect();
         assert_eq!(packing.finish(at).commands().unwrap(), stamped);
-        assert_eq!(packing.finish(at).commands().unwrap(), [], "a new one begins");
+        assert_eq!(packing.finish(at).commands().unwrap(), [], "finish resets the builder");
     }
 
     #[test]

@@ -1,7 +1,7 @@
-//! What callers and the writer share: the state of the log, and the changes that wait to be written.
+//! State shared between callers and the writer: the in-memory log and the queue of unwritten changes.
 //!
-//! Callers take the lock to look or to queue, the writer to fetch; nobody holds it during disk work. Each change gets its place
-//! in the log when it is queued, so that nothing has to be told back once it is written.
+//! The lock is never held during disk I/O. Each change is assigned its file position when it is queued, so the writer
+//! does not have to report positions back.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,19 +20,19 @@ use crate::raft_log::types::{LogId, TypeConfig};
 use crate::storage::blocking::Blocking;
 use crate::storage::remedy::remedy;
 
-/// How long after its last batch the writer puts hints on disk that nobody waits for.
+/// After this much idle time, the writer writes the changes that need no sync, such as the commit hint.
 const LULL: Duration = Duration::from_millis(20);
 
-/// What the writer has to do next.
+/// An operation for the writer.
 pub(super) enum Op {
     Write(Change, Position),
-    /// Go on in another segment.
+    /// Switch to a new segment.
     Begin(Box<SegmentHeader>),
-    /// Once all before is durable, segments below this number are not needed.
+    /// Retire the segments below this number, once all earlier operations are durable.
     Retire(u64),
 }
 
-/// Who waits for a sync.
+/// A caller that is waiting for a sync.
 pub(super) enum Waiter {
     Append(IOFlushed<TypeConfig>),
     Change(oneshot::Sender<io::Result<()>>),
@@ -42,20 +42,20 @@ impl Waiter {
     pub(super) fn complete(self, result: io::Result<()>) {
         match self {
             Waiter::Append(callback) => callback.io_completed(result),
-            // Nobody waits any more when the node is stopping.
+            // The receiver is gone if the node is stopping.
             Waiter::Change(waiting) => drop(waiting.send(result)),
         }
     }
 }
 
-/// What the writer fetches at once.
+/// Operations that the writer processes together.
 #[derive(Default)]
 pub(super) struct Batch {
     pub(super) ops: Vec<Op>,
     pub(super) waiting: Vec<Waiter>,
-    /// It has to be durable. Otherwise it holds only hints.
+    /// Whether the batch must be synced.
     pub(super) sync: bool,
-    /// Nothing comes after it.
+    /// Whether the writer must exit after this batch.
     pub(super) last: bool,
 }
 
@@ -69,12 +69,12 @@ impl Batch {
 
 impl Drop for Batch {
     fn drop(&mut self) {
-        // When the writer panics, nobody may wait for ever.
+        // Do not leave waiters hanging if the writer panics.
         self.fail(&Failure::writer_ended());
     }
 }
 
-/// Why the log takes no more calls.
+/// The error that every call returns once the log has failed or been closed.
 #[derive(Clone)]
 pub(super) struct Failure {
     pub(super) kind: io::ErrorKind,
@@ -111,15 +111,15 @@ impl Failure {
     }
 }
 
-/// The log behind its lock.
+/// The state protected by the `WriteQueue` lock.
 pub(super) struct QueueState {
     pub(super) contents: LogContents,
-    /// Where the next record goes.
+    /// Position of the next record.
     tail: Position,
-    /// Of the tail's segment.
+    /// Capacity of the tail segment in bytes.
     capacity: u64,
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
-    /// The newest committed id that was told; written with the next change.
+    /// The latest committed id reported by openraft. Written along with the next change.
     pub(super) hint: Option<LogId>,
     batch: Batch,
     settings: LogSettings,
@@ -142,7 +142,7 @@ impl QueueState {
         }
     }
 
-    /// Queues a change. It can be read at once.
+    /// Queues a change, which is immediately visible to readers.
     pub(super) fn push(&mut self, change: Change) -> io::Result<()> {
         if self.hint > self.contents.committed
             && let Some(committed) = self.hint
@@ -170,7 +170,7 @@ impl QueueState {
         Ok(())
     }
 
-    /// Lets files go that hold nothing but purged entries. Asks for a sync if there are any.
+    /// Queues the retirement of fully purged segments, and requests a sync if there are any.
     pub(super) fn release(&mut self) {
         let needed = self.contents.first_segment().unwrap_or(self.tail.segment);
         if self
@@ -183,7 +183,7 @@ impl QueueState {
         }
     }
 
-    /// Asks for a sync of everything queued.
+    /// Requests a sync of all queued changes, after which `waiter` is notified.
     pub(super) fn wait(&mut self, waiting: Waiter) {
         self.batch.waiting.push(waiting);
         self.batch.sync = true;
@@ -194,7 +194,7 @@ impl QueueState {
             && self.hint > self.contents.committed
             && let Some(committed) = self.hint
         {
-            // It always fits: a failure is one of the format, and only loses a hint.
+            // This small record cannot exceed the format's limits, and an error would only lose a hint.
             let _ = self.place(Change::Committed(committed));
         }
         let last = self.batch.last;
@@ -207,7 +207,7 @@ impl QueueState {
     }
 }
 
-/// The lock and the bell.
+/// Guards the shared state and wakes the writer when there is work.
 pub(super) struct WriteQueue {
     state: Mutex<QueueState>,
     pub(super) folder: Arc<Folder>,
@@ -230,11 +230,12 @@ impl WriteQueue {
     }
 
     fn state(&self) -> MutexGuard<'_, QueueState> {
-        // A panic with the lock held leaves a failure behind: see `Writer`. Callers change the state in single steps.
+        // Poisoning can be ignored: a panicking `Writer` records a failure on drop, and callers update the state in
+        // single steps.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Looks at the log, unless it has failed or was closed.
+    /// Runs a closure under the lock, without waking the writer. Fails if the log has failed or is closed.
     pub(super) fn look<T>(&self, look: impl FnOnce(&mut QueueState) -> T) -> io::Result<T> {
         let mut state = self.state();
         match &state.failure {
@@ -243,8 +244,8 @@ impl WriteQueue {
         }
     }
 
-    /// Changes the log and wakes the writer if that is needed. After an error nothing more is taken, because the caller may
-    /// have queued half of what it wanted.
+    /// Runs `change` under the lock and wakes the writer if needed. An error fails the log permanently, because the
+    /// change may be partly queued.
     pub(super) fn change<T>(&self, change: impl FnOnce(&mut QueueState) -> io::Result<T>) -> io::Result<T> {
         let mut state = self.state();
         if let Some(failure) = &state.failure {
@@ -272,7 +273,7 @@ impl WriteQueue {
         }
     }
 
-    /// Has the writer write what is queued and end. Later calls fail.
+    /// Signals the writer to drain the queue and exit. Later calls fail.
     pub(super) fn close(&self) {
         let mut state = self.state();
         state.batch.last = true;
@@ -282,7 +283,7 @@ impl WriteQueue {
         self.wake();
     }
 
-    /// The first failure counts. Everybody who waits is told.
+    /// Fails the log and all queued waiters. Only the first failure is recorded.
     pub(super) fn fail(&self, failure: &Failure) {
         let mut state = self.state();
         state.failure.get_or_insert_with(|| failure.clone());
@@ -291,7 +292,8 @@ impl WriteQueue {
         batch.fail(failure);
     }
 
-    /// For the writer, after it wrote up to `written`.
+    /// Called by the writer after writing up to `written`. Registers new segments, trims the cache, and returns the
+    /// segments to retire.
     pub(super) fn written(
         &self,
         written: Position,
@@ -312,7 +314,8 @@ impl WriteQueue {
         }
     }
 
-    /// Waits until there is something to write. With `hints`, for a lull at most; then what is there is hints.
+    /// Blocks until a batch is ready and moves it into `batch`. With `flush_when_idle`, returns after at most
+    /// `IDLE_FLUSH_DELAY` with any changes that need no sync.
     pub(super) fn next_on_thread(&self, batch: &mut Batch, hints: bool) {
         let mut state = self.state();
         while !state.ready() {
@@ -334,7 +337,7 @@ impl WriteQueue {
         state.fetch(batch);
     }
 
-    /// The same for a writer that is a task.
+    /// The async equivalent of `next_on_thread`.
     pub(super) async fn next_on_task(&self, batch: &mut Batch, hints: bool) {
         loop {
             {

@@ -1,13 +1,14 @@
-//! What one entry looks like inside a record of the Raft log.
+//! The encoding of an entry's payload within a Raft log record.
 //!
 //! ```text
 //! u8   format        1
 //! u16  group         big-endian
 //! u8   kind          0 blank, 1 commands, 2 membership
-//! u32  length        big-endian, of what follows
+//! u32  length        big-endian, size of the body
 //! ..   body
 //! ```
-//! The record around it (type, log id, checksum) is the log's own. The same `kind` and `body` travel between nodes.
+//! The enclosing record (type, log id and checksum) is defined in `segment`. The same `kind` and `body` are sent
+//! between nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,7 +26,7 @@ const BLANK: u8 = 0;
 const COMMANDS: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
-/// An entry's payload on its way to or from bytes.
+/// An entry's encoded payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) group: GroupId,
@@ -65,7 +66,7 @@ impl Record {
         }
     }
 
-    /// Size of the body: what a cache or a message limit has to count.
+    /// Returns the body size in bytes, which counts towards cache and message limits.
     pub(crate) fn len(&self) -> usize {
         self.body.len()
     }
@@ -103,7 +104,7 @@ impl Record {
         let mut body = Vec::new();
         io::Read::read_to_end(&mut io::Read::take(input, length as u64), &mut body)?;
         if body.len() != length {
-            // The log cuts a tail that ends early, so it must see it as just that.
+            // Use `UnexpectedEof`, so that a truncated tail can be distinguished from other damage.
             return Err(io::Error::new(
                 io::ErrorKind::UnexpectedEof,
                 "log record ends inside its body",

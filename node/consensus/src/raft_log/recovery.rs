@@ -1,22 +1,26 @@
-//! Opening a log: which files count, what they say, and whether a crash can have left them so.
+//! Raft log recovery: replays the segments, and distinguishes torn writes from corruption.
 //!
-//! Nothing of a segment is written before the one before it is durable, so only the newest segment can end in a torn write.
-//! There, writes since the last sync may be on disk in part and in any order: records behind a bad one prove nothing by being
-//! there. What they *say* does: each carries the offset up to which all was durable when it was written. The rule:
+//! A segment is only written once its predecessor is durable, so only the newest segment can end in a torn write.
+//! Writes since the last sync may have reached the disk partially and in any order, so a valid record after an invalid
+//! one does not prove corruption. Instead, each record stores the offset up to which the segment was durable when it
+//! was written. Recovery works as follows:
 //!
-//! - The log ends at its first bad record, at X.
-//! - If a valid head behind X, or the mark, says that more than X was durable, what is bad at X had been durable: the file is
-//!   damaged, and the log is refused.
-//! - Otherwise nothing from X on was ever acknowledged: it is cut off, and wiped, so that no later record can lead to it.
+//! - The log ends at its first invalid record, at offset X.
+//! - If the sync mark or a valid record header after X has a durable offset beyond X, synced data is corrupt and
+//!   opening fails.
+//! - Otherwise, nothing from X onwards was acknowledged. That tail is truncated and zeroed, so that later appends
+//!   cannot make its records reachable again.
 //!
-//! The mark is written once the log is idle for a moment and when it is closed, and protects the last batch in the same way.
-//! Without it, as after a loss of power in full work, damage to the very last batch cannot be told from a torn write, but for a single
-//! flipped bit: what a crash leaves of a record lacks whole pieces.
-//! A segment whose header is bad has not begun, by the same rule with X = 0. The mark of an older segment says that the next
-//! one is durable, so a newest segment cannot be missing unseen.
-//! A log that was begun has at least one segment with a valid header: without it the node would forget whom it has voted for,
-//! and could vote again. Whether it was begun is noted outside of its folder, in `meta/raft`.
-//! Older segments must be whole up to the end that the next header names, with the check of their last record.
+//! The sync mark at the start of a segment records the durable offset when the log goes idle or is closed, which
+//! protects the last batch. Without it, as after a power loss under load, corruption of the last batch looks like a
+//! torn write. A single bit flip is still detected, because a torn write loses whole sectors.
+//!
+//! A segment with an invalid header counts as unused, by the same rule with X = 0. An older segment's sync mark records
+//! that its successor is durable, so a missing newest segment is detected. Older segments must be intact up to the end
+//! offset and last checksum stored in the next segment's header.
+//!
+//! Once created, a log must have at least one segment with a valid header. Otherwise the node would forget its vote and
+//! could vote twice. The log's creation is recorded outside its directory, in `meta/raft`.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -33,25 +37,25 @@ use crate::raft_log::settings::LogSettings;
 use crate::storage::disk::Disk;
 use crate::storage::encoding::invalid;
 
-/// Every disk writes at least so many bytes whole, or none of them.
+/// The unit that every disk writes atomically.
 const PIECE: usize = 512;
 
-/// A log that was found whole or made anew.
+/// A recovered or newly created log.
 pub(super) struct Opened {
     pub(super) contents: LogContents,
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     pub(super) newest: Arc<Segment>,
-    /// Where the next record goes.
+    /// Position of the next record.
     pub(super) tail: Position,
-    /// Check of the last record.
+    /// Header checksum of the last record.
     pub(super) check: u32,
 }
 
-/// Opens the log in a folder, or makes one in a folder where none was `begun` before.
+/// Recovers the log in `folder`. A missing log is created, unless `must_exist` is set.
 ///
 /// # Errors
-/// `InvalidData` names file, offset and fault when the log is damaged, `Unsupported` when it is not for this program; others
-/// are of the disk.
+/// Fails with `InvalidData`, naming the file, offset and fault, if the log is corrupt, and with `Unsupported` if it is
+/// incompatible with this binary. Other errors come from the disk.
 pub(super) fn open(
     disk: &Arc<dyn Disk>,
     folder: &Arc<Folder>,
@@ -67,7 +71,7 @@ pub(super) fn open(
             None => {
                 let file = path.join(name);
                 return Err(unsupported(format!(
-                    "{} is no file of this log; move it away",
+                    "{} does not belong to this log; move it away",
                     file.display()
                 )));
             }
@@ -95,7 +99,8 @@ pub(super) fn open(
         return create(disk, folder, settings, &unused, &spares);
     };
 
-    // What was retired may have stayed under its name in part. Whether something is missing shows at the end.
+    // Some retired segments may have been left behind, so use only the newest contiguous run. Missing entries are
+    // detected after the replay.
     let first = (1..=newest)
         .rev()
         .take_while(|number| headers.contains_key(number))
@@ -164,7 +169,7 @@ pub(super) fn open(
         offset: end.0,
     };
     let segment = Arc::clone(&segments[&newest]);
-    // Records may be there that were written before a crash and never synced.
+    // The replay may have read records that were written but not synced before a crash.
     segment
         .file
         .sync_data()
@@ -187,7 +192,7 @@ fn create(
 ) -> io::Result<Opened> {
     let path = folder.path();
     if let Some((spare, _)) = spares.first() {
-        let why = "a segment was used up to this one, but no segment with a valid header is there";
+        let why = "this recycled segment shows that the log was used, but no segment has a valid header";
         return Err(at(&Named::Spare(*spare).path(path), 0, why));
     }
     for &number in unused {
@@ -218,7 +223,7 @@ fn create(
     })
 }
 
-/// Takes all records up to the first that is bad. Returns where that is and the check of the last good one.
+/// Applies records up to the first invalid one. Returns its offset and the checksum of the last valid record.
 fn replay(path: &Path, number: u64, bytes: &[u8], contents: &mut LogContents) -> io::Result<(u32, u32)> {
     let (mut offset, mut check) = (RECORDS, 0);
     while let Some(record) = bytes.get(offset as usize..)
@@ -243,7 +248,7 @@ fn replay(path: &Path, number: u64, bytes: &[u8], contents: &mut LogContents) ->
     Ok((offset, check))
 }
 
-/// A segment that has a successor must be whole.
+/// Checks that a segment ends with the offset and checksum recorded in its successor's header.
 fn check_whole(path: &Path, end: (u32, u32), next: &SegmentHeader) -> io::Result<()> {
     if end == next.previous {
         return Ok(());
@@ -269,7 +274,7 @@ fn check_state(path: &Path, header: &SegmentHeader, contents: &LogContents) -> i
     Err(at(path, 0, "the header does not agree with the segments before it"))
 }
 
-/// Cuts off a torn tail of the newest segment, or finds that it cannot be one.
+/// Zeroes the torn tail of the newest segment. Fails if a torn write cannot explain the damage.
 fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -> io::Result<()> {
     let behind = behind(bytes, number, end);
     match behind.durable {
@@ -303,7 +308,7 @@ fn cut(disk: &Arc<dyn Disk>, path: &Path, number: u64, bytes: &[u8], end: u32) -
     Ok(())
 }
 
-/// Whether the record that begins here was written whole, and would be good with one bit changed.
+/// Returns whether the record at the start of `bytes` was fully written and is invalid only because of one flipped bit.
 fn is_flipped(bytes: &[u8], number: u64, offset: u32) -> bool {
     let (content, check, flipped) = match RecordHeader::at(bytes, number, offset) {
         Some(head) => {
@@ -324,8 +329,8 @@ fn is_flipped(bytes: &[u8], number: u64, offset: u32) -> bool {
     at.is_some_and(|at| is_written(bytes, offset as usize, at))
 }
 
-/// Whether the disk has written the piece in which this byte of a record is. Of one that it has not written, the record's part is
-/// empty, and that may be a single bit away from what belongs there.
+/// Returns whether the sector containing `record[at]` was written. In an unwritten sector the record's bytes are all
+/// zero, which could differ from the intended bytes by just one bit.
 fn is_written(record: &[u8], offset: usize, at: usize) -> bool {
     let piece = (offset + at) / PIECE * PIECE;
     let part = piece.saturating_sub(offset)..(piece + PIECE - offset).min(record.len());
@@ -341,11 +346,11 @@ fn check_unused(disk: &Arc<dyn Disk>, path: &Path, number: u64) -> io::Result<()
     }
 }
 
-/// What the mark and valid heads behind the end of a segment say.
+/// The result of scanning the sync mark and the valid record headers past the end of the log.
 struct Behind {
-    /// The highest offset that was durable.
+    /// The highest durable offset recorded.
     durable: u32,
-    /// Where the last of them ends.
+    /// End offset of the last record found.
     end: u32,
 }
 
@@ -364,12 +369,12 @@ fn behind(bytes: &[u8], number: u64, end: u32) -> Behind {
     behind
 }
 
-/// An error with the place that it is about.
+/// Adds the file and offset to an error, preserving its kind.
 fn in_file(path: &Path, offset: u32, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), at(path, offset, &error.to_string()).to_string())
 }
 
-/// Damage at a place in a file.
+/// Returns an `InvalidData` error for a location in a file.
 fn at(path: &Path, offset: u32, why: &str) -> io::Error {
     invalid(format!("{} at offset {offset}: {why}", path.display()))
 }

@@ -1,28 +1,29 @@
-//! The bytes of a segment: a mark, a header, records without a gap, then zeros or what is left of the file's former use.
+//! The segment file format: a sync mark, a header and contiguous records, followed by zeros or by stale data in a
+//! recycled file.
 //!
 //! ```text
 //! header, 256 bytes at offset 24, big-endian
 //!   8  magic "PCRAFTLG"          25  vote: 0 | 1, term, node, and (1 byte) whether it is committed
 //!   4  format                    25  purged: 0 | 1, term, node, index
-//!   2  group, 2 zero             25  id of the last entry before this segment, in the same way
-//!   8  number of the segment     25  committed, in the same way
+//!   2  group, 2 zero             25  id of the last entry before this segment, same encoding
+//!   8  number of the segment     25  committed, same encoding
 //!   8  capacity, bytes            .  zero
-//!   4  end of the segment before  4  CRC-32 of all before it
-//!   4  check of its last record
+//!   4  end of previous segment    4  CRC-32 of the preceding header bytes
+//!   4  checksum of its last record
 //!
 //! record, a multiple of 8 bytes, big-endian
-//!   4  check: CRC-32 of segment number, offset, and the next 20 bytes
+//!   4  checksum: CRC-32 of segment number, offset, and the next 20 bytes
 //!   4  length of the body
 //!   4  durable: everything before this offset of the segment was on disk when the record was written
 //!   4  CRC-32 of the body
 //!   1  kind, 1 zero, 2 group, 4 zero
 //!   .. body, zeros up to a multiple of 8
 //! ```
-//! Number and offset are part of the check, so a record is valid only where it was written: what a recycled file still holds
-//! is not. The head has a check of its own, so `durable` is known also when the body is torn.
+//! The checksum covers the segment number and offset, so stale records in a recycled file are invalid. Header and body
+//! have separate checksums, so `durable` can be read even if the body is torn.
 //!
-//! The mark is a record without a body at offset 0, written again and again: it says how much was durable when no later record
-//! can. Zeros until the first.
+//! The sync mark is a record without a body at offset 0, overwritten in place. It stores the durable offset when there
+//! is no later record to carry it, and is all zeros until first written.
 
 use std::io;
 use std::ops::Range;
@@ -35,33 +36,31 @@ use crate::storage::encoding::invalid;
 
 /// Version of the layout of segments.
 pub(super) const SEGMENT_FORMAT: u32 = 1;
-/// Where the header is, behind the mark, and its length, bytes.
+/// Byte range of the segment header, which follows the sync mark.
 pub(super) const HEADER: Range<u32> = HEAD..HEAD + 256;
-/// Where records begin.
 pub(super) const RECORDS: u32 = HEADER.end;
-/// Length of a record without its body, bytes.
 pub(super) const HEAD: u32 = 24;
-/// Where in it the check of the body is.
+/// Offset of the body checksum within a record header.
 pub(super) const BODY_CHECK: usize = 12;
-/// Records begin at multiples of this.
+/// Record alignment in bytes.
 pub(super) const ALIGN: u32 = 8;
-/// The longest body, bytes. Offsets are 32 bits wide.
+/// Limited because offsets are 32 bits wide.
 pub(super) const BODY_MAX: u32 = 1 << 30;
-/// `durable` of the mark of a segment once the next one is durable.
+/// Sentinel for a sync mark's `durable` field, written once the next segment is durable.
 pub(super) const CONTINUES: u32 = u32::MAX;
 
 const MAGIC: &[u8; 8] = b"PCRAFTLG";
-/// Length of an optional log id or vote, bytes.
+/// Encoded size of an optional log id or vote.
 const OPTIONAL: usize = 25;
 const MARK: u8 = 6;
 
-/// What a log is when a segment begins: with it, the segments before need not be read.
+/// The log's state at the start of a segment, which allows recovery without the earlier segments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SegmentHeader {
     pub(super) number: u64,
-    /// Length of the file, bytes.
+    /// File length in bytes.
     pub(super) capacity: u64,
-    /// Where the records of the segment before end, and the check of the last one. Zero in the first segment.
+    /// The previous segment's end offset and last record checksum. Both are zero in the first segment.
     pub(super) previous: (u32, u32),
     pub(super) vote: Option<Vote>,
     pub(super) purged: Option<LogId>,
@@ -71,7 +70,7 @@ pub(super) struct SegmentHeader {
 }
 
 impl SegmentHeader {
-    /// Appends what a segment begins with: no mark yet, and the header.
+    /// Appends the start of a segment: a zeroed sync mark and the header.
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         out.resize(out.len() + HEADER.start as usize, 0);
         let start = out.len();
@@ -92,7 +91,8 @@ impl SegmentHeader {
         out.put_u32(check);
     }
 
-    /// The header of a segment that begins with these bytes; `None` when there is no valid one. A header that is valid and not for this program is an error.
+    /// Decodes the header from the start of a segment. Returns `None` if it is missing or corrupt, and fails if it is
+    /// intact but incompatible.
     pub(super) fn decode(bytes: &[u8]) -> io::Result<Option<Self>> {
         let Some(bytes) = bytes.get(HEADER.start as usize..HEADER.end as usize) else {
             return Ok(None);
@@ -135,17 +135,17 @@ impl SegmentHeader {
     }
 }
 
-/// One change of the log.
+/// A change to the log, stored as one record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Change {
     Entry(LogId, Record),
     Vote(Vote),
-    /// All entries behind this one are gone.
+    /// Removes all entries after this id.
     Truncate(Option<LogId>),
-    /// All entries up to this one are gone.
+    /// Removes all entries up to and including this id.
     Purge(LogId),
     Committed(LogId),
-    /// Stands at the beginning and not among the others.
+    /// Only stored at offset 0, outside the sequence of records.
     Mark,
 }
 
@@ -170,7 +170,7 @@ impl Change {
         }
     }
 
-    /// Bytes of the record.
+    /// Returns the encoded size in bytes, including header and padding.
     pub(super) fn len(&self) -> io::Result<u32> {
         let body = u32::try_from(self.body_len()).ok().filter(|body| *body <= BODY_MAX);
         let body = body.ok_or_else(|| {
@@ -180,7 +180,7 @@ impl Change {
         Ok(total(body))
     }
 
-    /// Appends the record and returns its check.
+    /// Appends the record and returns its header checksum.
     pub(super) fn encode(&self, out: &mut Vec<u8>, number: u64, offset: u32, durable: u32) -> io::Result<u32> {
         let start = out.len();
         out.resize(start + HEAD as usize, 0);
@@ -232,7 +232,7 @@ impl Change {
     }
 }
 
-/// A record's head that is valid where it stands.
+/// A record header whose checksum is valid for its position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RecordHeader {
     pub(super) check: u32,
@@ -244,7 +244,7 @@ pub(super) struct RecordHeader {
 }
 
 impl RecordHeader {
-    /// The head that `bytes` begin with, if it is valid at this offset of this segment.
+    /// Parses the header at the start of `bytes`, if it is valid for this segment number and offset.
     pub(super) fn at(bytes: &[u8], number: u64, offset: u32) -> Option<Self> {
         let bytes = bytes.get(..HEAD as usize)?;
         let mut fields = bytes;
@@ -255,7 +255,7 @@ impl RecordHeader {
         let kind = fields.get_u8();
         fields.advance(1);
         let group = fields.get_u16();
-        // Cheap first: zeros and most of what is not a head end here.
+        // The cheap tests reject zeros and most garbage before the checksum is computed.
         if kind == 0 || length > BODY_MAX || check != head_check(&bytes[4..], number, offset) {
             return None;
         }
@@ -269,19 +269,19 @@ impl RecordHeader {
         })
     }
 
-    /// Bytes of the whole record.
+    /// Returns the record's size, including header and padding.
     pub(super) fn total(&self) -> u32 {
         total(self.length)
     }
 
-    /// The body as it is, and its check as it was; `None` where the file is too short for it.
+    /// Returns the unverified body and its stored checksum, or `None` if `bytes` is too short.
     pub(super) fn body<'a>(&self, bytes: &'a [u8]) -> Option<(&'a [u8], u32)> {
         let body = bytes.get(HEAD as usize..)?.get(..self.length as usize)?;
         Some((body, self.body_check))
     }
 
-    /// What the record says that `bytes` begin with; `None` when its body is not what was written. What is whole and cannot
-    /// be understood is an error.
+    /// Decodes the record at the start of `bytes`. Returns `None` if the body is truncated or fails its checksum, and
+    /// an error if an intact body cannot be decoded.
     pub(super) fn change(&self, bytes: &[u8]) -> io::Result<Option<Change>> {
         let start = HEAD as usize;
         let body = bytes.get(start..start + self.length as usize);
@@ -299,8 +299,8 @@ fn total(body: u32) -> u32 {
     (HEAD + body).next_multiple_of(ALIGN)
 }
 
-/// What the check of a record's head is over, its place and its fields, and the check as it stands there; `None` where nothing was
-/// written.
+/// Returns the inputs of a record header's checksum (position and fields) and the stored checksum, or `None` if no
+/// header was written.
 pub(super) fn head_parts(bytes: &[u8], number: u64, offset: u32) -> Option<([u8; 12], &[u8], u32)> {
     let (mut check, fields) = bytes.get(..HEAD as usize)?.split_at(4);
     let written = fields.iter().any(|byte| *byte != 0);
@@ -331,7 +331,7 @@ fn check_group(group: GroupId) -> io::Result<()> {
     }
 }
 
-/// What is whole and not for this program.
+/// Returns the error for data that is intact but incompatible with this binary.
 pub(super) fn unsupported(message: String) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, message)
 }

@@ -1,11 +1,11 @@
-//! Sizes of the log, on disk and in memory.
+//! Segment and cache sizes for the Raft log.
 
-/// How the log is kept.
+/// Storage settings for the Raft log.
 #[derive(Clone, Debug)]
 pub struct LogSettings {
-    /// Capacity of a segment, bytes. The first ones are smaller. At most 1 GiB.
+    /// Segment capacity in bytes, capped at 1 GiB. A new log's first segments are smaller.
     pub segment_bytes: u64,
-    /// Entries kept in memory, bytes. Older ones are read from disk.
+    /// Size of the entry cache in bytes. Older entries are read from disk.
     pub cache_bytes: usize,
 }
 

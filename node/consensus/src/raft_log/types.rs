@@ -1,4 +1,4 @@
-//! The types that openraft is instantiated with.
+//! The openraft type configuration and its aliases.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use portcullis_domain::outcome::Outcome;
 use tokio::time::Instant;
 
 openraft::declare_raft_types!(
-    /// The one Raft group of a cluster.
+    /// The openraft types for the cluster's Raft group.
     pub(crate) TypeConfig:
         D = Proposal,
         R = EntryOutcomes,
@@ -16,11 +16,11 @@ openraft::declare_raft_types!(
         Node = Member,
 );
 
-/// Number of a Raft group. There is one group today; the number is in every record and call so that a second one does
-/// not need a new format.
+/// Identifies a Raft group. There is only one, but every record and request carries the id, so that adding groups needs
+/// no format change.
 pub(crate) type GroupId = u16;
 
-/// The group that exists.
+/// The only Raft group.
 pub(crate) const GROUP: GroupId = 0;
 
 pub(crate) type LogId = openraft::alias::LogIdOf<TypeConfig>;
@@ -32,7 +32,6 @@ pub(crate) type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfi
 pub(crate) type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 pub(crate) type LeaderOf = LeaderId<u64, u64>;
 
-/// A log id from its three parts.
 pub(crate) fn log_id(term: u64, node: u64, index: u64) -> LogId {
     LogId {
         leader_id: LeaderOf { term, node_id: node },
@@ -56,23 +55,23 @@ impl fmt::Display for Proposal {
     }
 }
 
-/// What apply answered to one entry.
+/// The state machine's response to one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EntryOutcomes {
-    /// To its commands, in their order. Empty for entries without commands.
+    /// One outcome per command, in order. Empty for entries without commands.
     pub(crate) outcomes: Vec<Outcome>,
-    /// When it was applied and shown, on the node that was asked.
+    /// Timing for the latency metrics of the node that proposed the entry.
     pub(crate) applied: Option<Applied>,
 }
 
-/// When an entry was applied.
+/// When applying an entry started, and when its result became visible to readers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Applied {
     pub(crate) begun: Instant,
     pub(crate) shown: Instant,
 }
 
-/// How a member of the cluster is reached.
+/// A cluster member's network address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Member {
     /// `host:port` of the node's internal gRPC listener.
@@ -80,7 +79,7 @@ pub struct Member {
 }
 
 impl Member {
-    /// A member at an address.
+    /// Creates a member with the given address.
     pub fn new(address: impl Into<String>) -> Self {
         Member {
             address: address.into(),

@@ -1,8 +1,8 @@
-//! The one writer of the log.
+//! The Raft log's single writer, which implements group commit.
 //!
-//! It fetches all that has queued, writes it in one piece, syncs once, and tells everybody who waited; meanwhile the next
-//! batch gathers. A lone change is written at once. A failed write or sync is final, because nobody knows what the disk holds
-//! then.
+//! The writer takes all queued changes, writes them together, syncs once and notifies the waiters, while the next batch
+//! accumulates. It never waits for a batch to fill. A failed write or sync is permanent, because the state on disk is
+//! then unknown.
 
 use std::io;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::raft_log::segment::{CONTINUES, Change, RECORDS, SegmentHeader};
 use crate::raft_log::settings::LogSettings;
 use crate::storage::blocking::in_place;
 
-/// Most that is written in one piece, bytes.
+/// The buffer is flushed once it exceeds this size.
 const PIECE: usize = 4 << 20;
 
 pub(super) struct Writer {
@@ -23,14 +23,14 @@ pub(super) struct Writer {
     settings: LogSettings,
     helper: Helper,
     segment: Arc<Segment>,
-    /// Offsets in the segment: what is on disk, and what is written.
+    /// The current segment is synced up to this offset.
     durable: u32,
     written: u32,
-    /// Check of the last record.
+    /// Header checksum of the last record.
     check: u32,
-    /// What is to be written at `written`.
+    /// Bytes to be written at `write_offset`.
     buffer: Vec<u8>,
-    /// The segment before, until the first sync of this one.
+    /// Held until the current segment's first sync, when the previous segment's sync mark is updated.
     left: Option<Arc<Segment>>,
     begun: Vec<Arc<Segment>>,
 }
@@ -51,7 +51,7 @@ impl Writer {
         }
     }
 
-    /// Runs on a thread of its own until the log is closed or fails.
+    /// Runs on a dedicated thread until the log is closed or fails.
     pub(super) fn run_on_thread(mut self) {
         let mut batch = Batch::default();
         let mut hints = true;
@@ -65,7 +65,7 @@ impl Writer {
         }
     }
 
-    /// Runs as a task, with disk work in place.
+    /// Runs as an async task that does its disk I/O inline.
     pub(super) async fn run_on_task(mut self) {
         let mut batch = Batch::default();
         let mut hints = true;
@@ -79,7 +79,7 @@ impl Writer {
         }
     }
 
-    /// Tells everybody who waited how a batch went, and leaves it empty. False when it was the last one.
+    /// Sends the result to the batch's waiters and resets the batch. Returns `false` if the writer must exit.
     fn tell(&mut self, batch: &mut Batch, done: io::Result<Option<u64>>) -> bool {
         let retire = match done {
             Ok(retire) => retire,
@@ -102,7 +102,7 @@ impl Writer {
         if !retired.is_empty() {
             self.helper.retire(retired);
         }
-        // While half of the segment is left, so that a log that is hardly used does not grow.
+        // Preallocate only once this segment is half full, so that a lightly used log stays small.
         if u64::from(self.written) > self.segment.capacity / 2 {
             let number = self.segment.number + 1;
             self.helper.prepare(number, capacity(&self.settings, number, 0));
@@ -111,7 +111,7 @@ impl Writer {
         !batch.last
     }
 
-    /// Writes a batch. The number below which segments are not needed any more, if that has changed.
+    /// Writes a batch. If it retires segments, returns the number of the first segment that is still needed.
     fn batch(&mut self, batch: &mut Batch) -> io::Result<Option<u64>> {
         let mut retire = None;
         for op in batch.ops.drain(..) {
@@ -121,7 +121,7 @@ impl Writer {
                     assert_eq!(
                         (position.segment, position.offset),
                         (self.segment.number, offset),
-                        "a record in the wrong place"
+                        "the queued position must match the write position"
                     );
                     self.check = change.encode(&mut self.buffer, position.segment, offset, self.durable)?;
                     if self.buffer.len() > PIECE {
@@ -136,7 +136,7 @@ impl Writer {
         if batch.sync || batch.last {
             self.sync()?;
         }
-        // A lull, or the end: no later record will say that these are durable.
+        // The log is idle or closing, so no later record will carry the durable offset.
         if !batch.sync || batch.last {
             mark(&self.segment, self.durable)?;
         }
@@ -151,7 +151,7 @@ impl Writer {
     }
 
     fn begin(&mut self, mut header: SegmentHeader) -> io::Result<()> {
-        // Nothing of a segment is written before all of the one before is durable.
+        // The current segment must be durable before the next one is written.
         self.flush()?;
         self.sync()?;
         let next = Arc::new(self.helper.next(header.number, header.capacity)?);
@@ -169,14 +169,14 @@ impl Writer {
         if !self.buffer.is_empty() {
             let Segment { path, file, .. } = &*self.segment;
             let end = self.written + self.buffer.len() as u32;
-            // Up to the end of a block: otherwise the system would read the rest of it from the disk first. Nothing valid is there.
+            // Pad to a block boundary to avoid a read-modify-write in the kernel. The padding overwrites no valid data.
             let whole = end.next_multiple_of(BLOCK as u32) - self.written;
             self.buffer.resize(whole as usize, 0);
             file.write_at(u64::from(self.written), &self.buffer)
                 .map_err(|error| within("cannot write", path, error))?;
             self.written = end;
             self.buffer.clear();
-            // One huge batch must not keep its memory for ever.
+            // Release excess capacity after a very large batch.
             self.buffer.shrink_to(2 * PIECE);
         }
         Ok(())
@@ -199,7 +199,7 @@ impl Writer {
     }
 }
 
-/// Writes the mark of a segment. It is a hint: no sync waits for it.
+/// Writes a segment's sync mark. The mark is only a hint, so it is not synced here.
 fn mark(segment: &Segment, durable: u32) -> io::Result<()> {
     let mut mark = Vec::new();
     Change::Mark.encode(&mut mark, segment.number, 0, durable)?;
@@ -209,7 +209,7 @@ fn mark(segment: &Segment, durable: u32) -> io::Result<()> {
 
 impl Drop for Writer {
     fn drop(&mut self) {
-        // After a panic it is the first failure.
+        // Only takes effect after a panic: any other exit has already recorded a failure.
         self.queue.fail(&Failure::writer_ended());
     }
 }

@@ -1,9 +1,9 @@
-//! Copying what belongs on this node and is not here: after another node was lost, when this one joined or was away, and of what
-//! an earlier release kept once.
+//! Background replication of the readings that are assigned to this node but missing locally. Readings go missing when
+//! another node is lost, when this node joins or has been down, or because an earlier release stored only one copy.
 //!
-//! The decision log names every reading, so a node goes through it and asks itself each time whether the reading is one of its
-//! own and whether it is here. That yields to everything else: beside a busy log it hardly moves, and between copies it rests.
-//! A standby copies every reading this way, and does not yield.
+//! The decision log references every reading, so each node scans the log for its own missing readings. This runs at low
+//! priority: it nearly stops while the log is busy, and pauses between batches. A standby copies all readings this way,
+//! without throttling.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
@@ -25,35 +25,33 @@ use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::NoBlob;
 use crate::decision_log::load::LogLoad;
 
-/// Between two looks when nothing is left to do.
 const LOOK: Duration = Duration::from_millis(500);
-/// Before what no node gave is asked for again, and beside a busy log.
+/// Delay before retrying failed fetches. Also the pause between batches while the log is busy.
 const RETRY: Duration = Duration::from_secs(2);
-/// The longest rest between two pieces of work: a disk that is held up says nothing about the machine.
+/// Caps the pause after a batch, which may have been slowed by a disk stall rather than by load.
 const REST_MAX: Duration = Duration::from_secs(1);
-/// Entries that are looked through at once.
 const ENTRIES: usize = 1024;
-/// Readings that are copied at once, by number and by bytes; one more may come.
+/// A batch ends at this many readings or at `BATCH_BYTES`. The last round of fetches may exceed either limit.
 const BATCH: usize = 64;
 const BATCH_BYTES: usize = 8 << 20;
-/// After so many that nobody gave the rest waits for the next turn.
+/// A batch ends early after this many readings were unavailable.
 const UNANSWERED_MAX: usize = 16;
-/// So many missing readings are noted before looking on.
+/// Scanning pauses while this many missing readings are queued.
 const MISSING_MAX: usize = 100_000;
-/// Before deleting is tried again where it failed.
 const DELETE_AGAIN: Duration = Duration::from_secs(10);
-/// Progress is written down when it is this old.
+/// Minimum time between writes of the progress file.
 const SAVE_AFTER: Duration = Duration::from_secs(30);
 /// A standby polls this often, and fetches up to this many readings at once to hide the latency of its link.
 const STANDBY_POLL: Duration = Duration::from_millis(100);
 const STANDBY_FETCHES: usize = 8;
-/// After a slower round of fetches, the batch is stored and the next begins with one fetch. That leaves room for the log.
+/// If a round of fetches takes longer, the batch ends and concurrency drops back to 1. This leaves bandwidth for log
+/// replication.
 const SLOW_ROUND: Duration = Duration::from_secs(1);
-/// An import does not reach a standby, so it requests a batch of the lost readings again this often.
+/// Imported readings are not sent to standbys, so a standby retries a batch of lost readings at this interval.
 const STANDBY_RETRY_LOST: Duration = Duration::from_secs(5);
 
 impl Readings {
-    /// Copies what is missing until stopped.
+    /// Copies missing readings until `stop` is cancelled.
     pub(crate) async fn run(self, stop: CancellationToken) -> io::Result<()> {
         tokio::select! {
             () = self.copy_all() => {}
@@ -82,7 +80,7 @@ impl Readings {
         loop {
             let since = Instant::now();
             let (layout, standby) = (self.own_layout(), self.is_standby());
-            // After a start, lost readings are counted and not known by name.
+            // After a restart, only the number of lost readings is known, so rescan to recover their digests.
             let forgotten = progress.lost > 0 && self.lost().is_empty();
             if layout != progress.layout || forgotten {
                 tracing::info!(keepers = ?layout.nodes(), "looking for the readings that belong on this node");
@@ -92,7 +90,7 @@ impl Readings {
                 inventory = self.inventory().await;
             }
             let busy = load.busy(replica.ledger.checkpoint().log_size);
-            // First, so that nothing is copied and then deleted.
+            // Delete first, to avoid copying expired readings.
             if failed.is_none_or(|at: Instant| at.elapsed() > DELETE_AGAIN) {
                 failed = match self.delete_some(&mut progress).await {
                     Ok(()) => None,
@@ -118,7 +116,7 @@ impl Readings {
             }
             let mut told = progress.told();
             if standby {
-                // The voters count these.
+                // Only voters report single-copy and lost readings.
                 (told.alone, told.lost) = (0, 0);
             }
             if saved.0.elapsed() >= SAVE_AFTER && saved.1 != told {
@@ -131,7 +129,7 @@ impl Readings {
                 true if standby => Duration::ZERO,
                 false if standby && progress.missing.is_empty() => STANDBY_POLL,
                 _ if busy => RETRY,
-                // Half of the time is for others.
+                // Limit copying to a 50% duty cycle.
                 true => since.elapsed().min(REST_MAX),
                 false if progress.missing.is_empty() => LOOK,
                 false => RETRY,
@@ -148,7 +146,7 @@ impl Readings {
             .read(|ledger| ledger.is_standby(self.0.me))
     }
 
-    /// The layout that says which readings belong here: on a standby, all.
+    /// Returns the layout that assigns readings to this node. A standby is assigned all readings.
     pub(super) fn own_layout(&self) -> Layout {
         match self.is_standby() {
             true => Layout::without_zones(vec![self.0.me]),
@@ -156,7 +154,7 @@ impl Readings {
         }
     }
 
-    /// Everything that is here, to look much up in.
+    /// Returns a snapshot of the locally stored digests, for bulk lookups.
     pub(super) async fn inventory(&self) -> Option<Inventory> {
         let blobs = self.0.blobs.clone();
         let taken = self.0.fetcher.replica.blocking.run(move || blobs.inventory()).await;
@@ -165,14 +163,15 @@ impl Readings {
             .ok()
     }
 
-    /// Looks through the next entries. False if there are none, or too much is missing already.
+    /// Scans the next log entries and queues this node's missing readings. Returns `false` at the end of the log, on an
+    /// error, or if the queue is full.
     pub(super) async fn look_on(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
         if progress.missing.len() >= MISSING_MAX {
             return false;
         }
         let entries = match read_entries(&self.0.fetcher, progress.checked, ENTRIES).await {
             Ok(entries) if entries.is_empty() => {
-                // What comes from now on is found among the newest.
+                // The scan has caught up. Later readings are in the newest packs, where direct lookups are cheap.
                 *inventory = None;
                 return false;
             }
@@ -239,7 +238,8 @@ impl Readings {
         }
     }
 
-    /// Whether the disk has room for copies. New readings are kept in any case; old ones must not be what fills it.
+    /// Returns whether the disk has space for background copies. These must not fill the disk, because new readings are
+    /// stored unconditionally.
     async fn has_room(&self) -> bool {
         let (disk, path) = (self.0.disk.clone(), self.0.progress.clone());
         let space = move || disk.space(path.parent().unwrap_or(&path));
@@ -249,7 +249,7 @@ impl Readings {
         }
     }
 
-    /// Leaves out the readings that have arrived since they were found missing.
+    /// Filters out the readings that have arrived since they were found missing.
     pub(super) async fn still_absent(&self, readings: Vec<(InspectionNo, Digest)>) -> Vec<(InspectionNo, Digest)> {
         let (blobs, mut absent) = (self.0.blobs.clone(), readings.clone());
         let checked = self.0.fetcher.replica.blocking.run(move || {
@@ -259,7 +259,7 @@ impl Readings {
         checked.await.unwrap_or(readings)
     }
 
-    /// Copies some of what is missing. False if nothing came of it.
+    /// Copies one batch of missing readings. Returns whether it made progress.
     pub(super) async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
         if progress.missing.is_empty() || !self.has_room().await {
             return false;
@@ -285,7 +285,7 @@ impl Readings {
                 }
             };
             progress.missing.drain(..count);
-            // Several entries can name one reading, such as a scan of two containers.
+            // Several entries can reference the same reading, such as a scan of two containers.
             let mut next = self.still_absent(next).await;
             let mut requested = BTreeSet::from_iter(copied.iter().map(|(digest, _)| *digest));
             next.retain(|(_, digest)| requested.insert(*digest));
@@ -312,11 +312,11 @@ impl Readings {
                 concurrency = (2 * concurrency).min(STANDBY_FETCHES);
             }
         }
-        // Others first: it may take long until the node is back that has it.
+        // Retry these last, because the node that has them may be down for a long time.
         progress.missing.append(&mut unanswered);
         if let Some((first, _)) = lost.first() {
             tracing::error!(inspection = %first, readings = lost.len(), "readings are on no node any more");
-            // One of the nodes that lack it counts it.
+            // Only the top-ranked node counts a lost reading, to avoid double counting.
             for (inspection, digest) in &lost {
                 if progress.layout.ranked(*inspection).first() == Some(&self.0.me) {
                     self.count_lost(progress, *inspection, *digest);

@@ -1,4 +1,4 @@
-//! The promises one by one.
+//! Tests each of the Raft log's guarantees.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ async fn votes_entries_and_the_committed_index_are_there_after_a_restart() {
     log.save_committed(Some(log_id(1, 1, 90))).await.unwrap();
     log.truncate_after(Some(log_id(1, 1, 95))).await.unwrap();
     log.purge(log_id(1, 1, 10)).await.unwrap();
-    // Only a hint: an index that the log does not reach is not kept, and not an error.
+    // The committed index is only a hint, so a value past the end of the log is ignored.
     log.save_committed(Some(log_id(1, 1, 500))).await.unwrap();
     drop(log);
 
@@ -78,16 +78,16 @@ async fn hints_cost_no_sync_and_a_log_that_is_idle_does_nothing() {
     log.save_committed(Some(log_id(1, 1, 7))).await.unwrap();
     log.truncate_after(Some(log_id(1, 1, 8))).await.unwrap();
     log.purge(log_id(1, 1, 2)).await.unwrap();
-    // The hints and a mark behind them, in a lull.
+    // Once the log is idle, expect one write for these changes and one for the sync mark.
     let deadline = Instant::now() + Duration::from_secs(10);
     while disk.calls(Call::Write) < writes + 2 {
         assert!(Instant::now() < deadline);
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    // Nothing is left to be done.
+    // No further I/O should follow.
     tokio::time::sleep(Duration::from_millis(100)).await;
     assert_eq!((disk.calls(Call::Sync), disk.calls(Call::Write)), (syncs, writes + 2));
-    // A process that is killed leaves what it has written.
+    // Unsynced writes survive when only the process is killed.
     let copy = disk.copy();
     let mut log = open(&copy).unwrap();
     assert_eq!(log.read_committed().await.unwrap(), Some(log_id(1, 1, 7)));
@@ -130,7 +130,7 @@ async fn a_full_disk_is_named_when_it_stops_the_log() {
     let error = appended.durable().await.unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
     assert!(
-        error.to_string().contains("cannot make /raft/00000000000000000002.log")
+        error.to_string().contains("cannot create /raft/00000000000000000002.log")
             && error.to_string().contains("free space"),
         "{error}"
     );
@@ -139,7 +139,7 @@ async fn a_full_disk_is_named_when_it_stops_the_log() {
     disk.fail(Call::Write, 0, ENOSPC);
     let error = OpenError::of_log("/raft".into(), open(&disk).err().unwrap());
     assert!(error.to_string().contains("free space"), "{error}");
-    // Half a file does not stay in the way.
+    // A partially created file must not prevent reopening.
     disk.crash(1);
     open(&disk).unwrap();
 }
@@ -149,7 +149,7 @@ async fn files_are_used_again_and_what_was_in_them_never_comes_back() {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
     let mut index = 0;
-    // All records have the same length, so old ones stand exactly where new ones end.
+    // All records have the same length, so a stale record starts exactly where the new records end.
     while !files(&disk)
         .iter()
         .any(|file| file.extension().is_some_and(|ending| ending == "spare"))
@@ -176,7 +176,7 @@ async fn files_are_used_again_and_what_was_in_them_never_comes_back() {
             log.purge(log_id(seed, 1, index - 1)).await.unwrap();
             index += 1;
         }
-        // Not on disk when the power is cut.
+        // This entry is still unwritten at the crash.
         let lost = append(&mut log, vec![entry(seed, index, 400)]).await.unwrap();
         disk.crash(seed);
         drop((lost, log));
@@ -218,7 +218,7 @@ async fn a_log_that_rotates_under_load_is_whole_after_a_restart_and_frees_its_fo
     let clone = log.clone();
     log.close().await;
     assert!(append(&mut log, vec![entry(1, 4000, 1)]).await.is_err());
-    // A clone that somebody still holds is no obstacle.
+    // A surviving clone must not prevent reopening.
     let mut log = on_thread(folder.path(), &settings);
     drop(clone);
     assert_eq!(read_contents(&mut log).await, state);

@@ -1,4 +1,4 @@
-//! Files that are not as they were left: recovered with everything acknowledged, or refused with a message that says where.
+//! Corruption tests. Recovery must either restore all acknowledged writes or fail with the location of the damage.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use crate::raft_log::types::{Vote, log_id};
 use crate::simulated_storage::ModelDisk;
 use crate::storage::disk::Disk;
 
-/// Three segments with everything that a log can hold, closed. The state it is in.
+/// Builds and closes a three-segment log with every kind of record. Returns its disk and contents.
 async fn closed() -> (ModelDisk, LogContents) {
     let disk = ModelDisk::default();
     let mut log = open(&disk).unwrap();
@@ -65,7 +65,7 @@ async fn a_flipped_byte_anywhere_loses_nothing_or_is_refused() {
             }
         }
     }
-    // All but what is not used.
+    // Only corruption of unused bytes goes undetected.
     assert!(refusals > 8000, "{refusals}");
 }
 
@@ -88,7 +88,7 @@ async fn damage_to_what_an_earlier_sync_covered_is_refused_also_after_a_crash() 
         damaged[at] ^= 0x41;
         copy.put(file, damaged);
         match state_of(&copy).await {
-            // The last batch has nothing behind it: damage to it looks like a torn write.
+            // No later record shows that the last batch was durable, so its corruption looks like a torn write.
             Ok(found) => assert!(found == ends[1] || found == ends[2], "at {at}"),
             Err(error) => refused(Err(error), file, "flipped"),
         }
@@ -211,7 +211,7 @@ async fn a_segment_under_the_name_of_another_is_refused() {
     refused(
         state_of(&disk).await,
         &names[1],
-        "the first under the name of the second",
+        "segment 1 copied over segment 2",
     );
 }
 
@@ -231,7 +231,7 @@ async fn a_segment_that_follows_another_history_is_refused() {
     refused(
         state_of(&disk).await,
         Path::new(super::FOLDER),
-        "the third of another log",
+        "segment 3 from another log",
     );
 }
 
@@ -260,7 +260,7 @@ async fn a_log_that_was_begun_is_not_begun_anew_when_its_segments_are_gone() {
         let error = open_begun(&copy).err().unwrap();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{error}");
         assert!(error.to_string().contains("the votes that it has cast"), "{error}");
-        // Nothing in the folder alone says that it is not a new one.
+        // Without `must_exist`, the directory is indistinguishable from a new one.
         open(&copy).unwrap();
     }
     let mut log = open_begun(&disk).unwrap();

@@ -1,4 +1,4 @@
-//! What the log promises, on a disk that fails in every way.
+//! Shared helpers for testing the Raft log on a simulated disk with fault injection.
 
 mod behaviour;
 mod damage;
@@ -24,7 +24,7 @@ use crate::storage::disk::Disk;
 
 const FOLDER: &str = "/raft";
 
-/// Small enough for many segments and for entries that are read from disk.
+/// Returns sizes small enough to force segment rotation and cache eviction.
 fn small() -> LogSettings {
     LogSettings {
         segment_bytes: 4096,
@@ -37,7 +37,7 @@ fn open(disk: &ModelDisk) -> std::io::Result<LogStore> {
     LogStore::open(&disk, Path::new(FOLDER), &small(), false, Blocking::Inline)
 }
 
-/// Opens a log that is known to have been there before.
+/// Opens a log that must already exist.
 fn open_begun(disk: &ModelDisk) -> std::io::Result<LogStore> {
     let disk: Arc<dyn Disk> = Arc::new(disk.process());
     LogStore::open(&disk, Path::new(FOLDER), &small(), true, Blocking::Inline)
@@ -51,7 +51,7 @@ fn entry(term: u64, index: u64, bytes: usize) -> Entry {
     Entry::new(log_id(term, 1, index), payload)
 }
 
-/// Tells when an append is durable.
+/// Resolves when an append is durable.
 struct Appended(Box<dyn Future<Output = std::io::Result<()>> + Unpin>);
 
 impl Appended {
@@ -59,7 +59,7 @@ impl Appended {
         self.0.await
     }
 
-    /// `None` while it is not known.
+    /// Returns `None` if the append is still pending.
     fn now(&mut self) -> Option<std::io::Result<()>> {
         (&mut self.0).now_or_never()
     }
@@ -70,11 +70,11 @@ async fn append(log: &mut LogStore, entries: Vec<Entry>) -> std::io::Result<Appe
     let (done, durable) = TypeConfig::oneshot();
     log.append(entries, IOFlushed::signal(done)).await?;
     Ok(Appended(Box::new(Box::pin(async move {
-        durable.await.unwrap_or_else(|_| panic!("an append was forgotten"))
+        durable.await.unwrap_or_else(|_| panic!("the append callback was dropped"))
     }))))
 }
 
-/// All that a log holds.
+/// The observable state of a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct LogContents {
     vote: Option<Vote>,

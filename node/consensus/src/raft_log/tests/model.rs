@@ -1,8 +1,7 @@
-//! The log against a model, through clean restarts and crashes.
+//! A model-based test of the Raft log across clean restarts and crashes.
 //!
-//! The model is the list of states that the log went through since the last one that was acknowledged. After a crash the log
-//! must be in one of them: everything acknowledged is there, nothing is there that was never asked for, and nothing later is
-//! there without what came before it.
+//! The model lists every state since the last acknowledged write. After a crash, the log must be in one of those
+//! states. It must therefore hold a prefix of the requested changes that includes all acknowledged ones.
 
 use openraft::storage::RaftLogStorage;
 use proptest::prelude::*;
@@ -20,7 +19,7 @@ enum Step {
         bytes: usize,
         wait: bool,
     },
-    /// In 1/256 of what is there.
+    /// The argument selects an entry, as a fraction `n / 256` of the current log.
     Truncate(u8),
     Purge(u8),
     PurgeBehindTheEnd,
@@ -56,11 +55,11 @@ fn step() -> impl Strategy<Value = Step> {
 struct Run {
     disk: ModelDisk,
     log: LogStore,
-    /// Everything that the log may be after a crash, the newest last.
+    /// The states allowed after a crash, oldest first.
     states: Vec<LogContents>,
-    /// How many states were forgotten because later ones were acknowledged.
+    /// Number of states dropped from `states` because a later state was acknowledged.
     forgotten: usize,
-    /// Appends that were not waited for, with the number of the state that they end in.
+    /// Unawaited appends, each with the number of the state that it produces.
     pending: Vec<(usize, Appended)>,
     term: u64,
     committed: Option<u64>,
@@ -77,7 +76,7 @@ impl Run {
         self.states.push(next);
     }
 
-    /// The state of this number was acknowledged.
+    /// Marks state `number` as durable, which rules out all earlier states.
     fn acknowledged(&mut self, number: usize) {
         if number > self.forgotten {
             self.states.drain(..number - self.forgotten);
@@ -89,7 +88,7 @@ impl Run {
         self.forgotten + self.states.len() - 1
     }
 
-    /// An index in what is there, or the last purged one.
+    /// Returns the index of the entry at `fraction / 256` of the log, or `None` if the log is empty.
     fn index(&self, part: u8) -> Option<u64> {
         let entries = &self.now().entries;
         let at = entries.len() * usize::from(part) / 256;
@@ -209,7 +208,7 @@ impl Run {
                             self.acknowledged(number);
                         }
                     }
-                    // Queued, and not written.
+                    // Crash while the append is queued but not yet written.
                     None => drop(self.append(count, bytes).await),
                 }
                 self.collect();
