@@ -1,8 +1,8 @@
-//! How long raw readings are kept on the nodes' disks: rules that a port sets, by what became of the container. Without one they are
-//! kept for good.
+//! Retention rules for raw readings on the nodes' disks. A port sets them per container outcome; without a rule,
+//! readings are retained indefinitely.
 //!
-//! A port that has an archive moves them there instead. What is deleted stays in the decision log by its digest, with the rule that deleted it; a decision can still be explained from
-//! its evidence.
+//! A port with an archive moves expired readings there. The decision log retains the digest of each deleted reading and
+//! the rule that deleted it, and decisions can still be explained from their evidence.
 
 use std::fmt;
 
@@ -15,35 +15,36 @@ use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Ruling};
 use crate::screening::policy::Tier;
 
-/// The longest time that a rule may state, days. Whoever wants more keeps them for good.
+/// The maximum retention period, in days. For longer retention, leave the period unset.
 pub const DAYS_MAX: u32 = 36_500;
-/// The highest percentage of a disk that a rule may keep free.
+/// The maximum free-space target, as a percentage of a disk.
 pub const FREE_MAX: u8 = 50;
-/// Inspections whose readings one entry of the log deletes at most.
+/// The maximum number of inspections whose readings one log entry deletes.
 pub const DELETED_MAX: usize = 1000;
-/// Readings of a container that left within this time are not deleted for space, milliseconds of log time: questions come then.
+/// Grace period after departure, in milliseconds of log time. Enquiries are likely during this period, so readings are
+/// not deleted to free space.
 pub const FRESH_MS: u64 = 3600 * 1000;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-/// What became of a container.
+/// The final outcome of a container, which selects its retention period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fate {
-    /// It was free to leave and nobody held it.
+    /// The container was free to leave and was never held.
     Released,
-    /// It was held, or the engine, an analyst or an officer wanted it opened.
+    /// The container was held, or the engine, an analyst or an officer called for an examination.
     Held,
-    /// Customs took it.
+    /// Customs seized the container.
     Seized,
 }
 
 canonical!(enum Fate { 1 => Released, 2 => Held, 3 => Seized });
 
 impl Fate {
-    /// Each, in the order in which they give way when disks fill.
+    /// All outcomes, from lowest to highest retention priority.
     pub const ALL: [Self; 3] = [Self::Released, Self::Held, Self::Seized];
 
-    /// What became of the container of a closed inspection. One that left without permission counts as held, an exercise as
+    /// Classifies a closed inspection. A container that left without permission counts as held, and an exercise as
     /// released.
     pub fn of(closed: &Inspection) -> Self {
         if closed.is_simulated() {
@@ -54,7 +55,7 @@ impl Fate {
             .iter()
             .any(|one| one.code == FindingCode::LeftUnreleased);
         let held = closed.adjudications.iter().any(|one| one.ruling == Ruling::Hold);
-        // Nothing is decided about a seized container afterwards; an earlier ruling may be one that a third officer overruled.
+        // A seizure is always the last ruling. An earlier `Seize` may have been overruled by a third officer.
         let seized = closed
             .adjudications
             .last()
@@ -89,7 +90,7 @@ impl Fate {
         }
     }
 
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Released => "released",
@@ -105,26 +106,27 @@ impl fmt::Display for Fate {
     }
 }
 
-/// The rules of a port. The default keeps everything for good.
+/// A port's retention rules. The default retains everything indefinitely.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Retention {
-    /// Days after a released container left; none for good.
+    /// Retention period for released containers, in days after departure; `None` for unlimited.
     pub released: Option<u32>,
-    /// The same for one that was held.
+    /// Like `released`, for held containers.
     pub held: Option<u32>,
-    /// The same for one that was seized.
+    /// Like `released`, for seized containers.
     pub seized: Option<u32>,
-    /// Percentage of each disk to keep free: when less is, readings of released containers go before their time, the oldest
-    /// first, and then those of held ones. Those of seized containers never do.
+    /// Percentage of each disk to keep free. Below it, readings are deleted early, oldest first: those of released
+    /// containers, then those of held containers, but never those of seized containers.
     pub free_percent: Option<u8>,
-    /// Readings go into the port's archive before they leave the nodes' disks. How long it keeps them is set there.
+    /// Whether readings are archived before they are deleted from the nodes' disks. The archive has its own retention
+    /// settings.
     pub archive: bool,
 }
 
 canonical!(struct Retention { released, held, seized, free_percent, archive });
 
 impl Retention {
-    /// How many days the readings of such containers are kept; none for good.
+    /// Returns the retention period for `fate` in days, or `None` if it is unlimited.
     pub fn days(&self, fate: Fate) -> Option<u32> {
         match fate {
             Fate::Released => self.released,
@@ -133,8 +135,8 @@ impl Retention {
         }
     }
 
-    /// The rule about age for such containers, and the time before which they have to have left for it. Whole days, so that
-    /// everything of a day goes at once.
+    /// Returns the age rule for `fate` and its cutoff: the rule applies to containers that left earlier. The cutoff is
+    /// rounded down to midnight, so a whole day's readings expire together.
     pub fn by_age(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let days = self.days(fate)?;
         let today = now.0 - now.0 % DAY_MS;
@@ -142,20 +144,20 @@ impl Retention {
         Some((DeletionRule::Age { days }, Timestamp(before)))
     }
 
-    /// The same for lack of space, in which seized containers have no part.
+    /// Returns the low-space rule for `fate` and its cutoff. Seized containers are exempt.
     pub fn by_space(&self, fate: Fate, now: Timestamp) -> Option<(DeletionRule, Timestamp)> {
         let percent = self.free_percent.filter(|_| fate != Fate::Seized)?;
         let before = now.0.saturating_sub(FRESH_MS);
         Some((DeletionRule::Space { percent }, Timestamp(before)))
     }
 
-    /// Whether a disk has less free than the rules want.
+    /// Returns whether a disk's free space is below the target.
     pub fn is_short(&self, free: u64, total: u64) -> bool {
         let percent = u64::from(self.free_percent.unwrap_or(0));
         free < total / 100 * percent
     }
 
-    /// The first field that is out of range, and why.
+    /// Returns the first out-of-range field and an error message.
     pub fn fault(&self) -> Option<(&'static str, String)> {
         let days = [
             ("released_days", self.released),
@@ -179,14 +181,14 @@ impl Retention {
 /// Why readings were deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeletionRule {
-    /// The container had left so many days ago.
+    /// The retention period expired.
     Age {
-        /// How many.
+        /// The retention period, in days.
         days: u32,
     },
-    /// A disk had less free than this.
+    /// A disk's free space fell below the target.
     Space {
-        /// Percentage.
+        /// The free-space target, as a percentage.
         percent: u8,
     },
 }
@@ -203,7 +205,7 @@ impl fmt::Display for DeletionRule {
     }
 }
 
-/// For each fate, before which entry of the log inspections were closed that have no readings any more.
+/// Deletion progress per outcome: inspections closed before the given log entry no longer have readings.
 pub type Swept = OrdMap<Fate, EntryNo>;
 
 #[cfg(test)]

@@ -19,24 +19,24 @@ pub use band::{Band, BandTest, Side};
 pub use comparison::{Comparison, DISAGREEMENTS_KEPT, Tally};
 pub use reference::{REFERENCE_RESULTS_MAX, ReferenceOutcome, ReferenceResult, RowProblem};
 
-/// Which containers a canary decides, and which hold rates it may have.
+/// A canary's scope and acceptable hold rates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Canary {
-    /// The share of containers, millionths.
+    /// The share of containers that the canary decides, in parts per million.
     pub share_ppm: u32,
-    /// Only on these lanes; empty for all.
+    /// The lanes covered; empty for all lanes.
     pub lanes: Vec<LaneId>,
-    /// It is rolled back when its hold rate is outside.
+    /// The canary is rolled back if its hold rate leaves this band.
     pub band: Band,
 }
 
 canonical!(struct Canary { share_ppm, lanes, band });
 
 impl Canary {
-    /// Whether the canary that started at entry `run` takes a container whose pass is complete.
+    /// Returns whether the container's pass is complete and the canary started at entry `run` samples it.
     ///
-    /// The lot is a hash over the digests of the signed readings. They do not exist before the scan, so neither the number, the
-    /// time nor the text of an announcement can steer it, and an auditor can compute it from the log.
+    /// Sampling hashes the digests of the signed readings. These do not exist before the scan, so an announcement's
+    /// number, time or text cannot be chosen to steer the result. An auditor can recompute it from the log.
     pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
         case.pass_complete && self.takes_from(run, case, case.stage.lane().as_slice())
     }
@@ -58,18 +58,18 @@ impl Canary {
     }
 }
 
-/// What a policy needs before it is activated or runs as a canary. The default requires nothing.
+/// Prerequisites for activating a policy or running it as a canary. The default requires nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Requirements {
     /// A recorded evaluation.
     pub evaluation: bool,
-    /// Time in shadow, milliseconds of log time.
+    /// Minimum time in shadow, in milliseconds of log time.
     pub shadow_ms: u64,
-    /// Containers compared in shadow.
+    /// Minimum number of containers compared in shadow.
     pub shadow_containers: u64,
     /// An approval by a second person.
     pub second_approver: bool,
-    /// A fairness check on at least so many containers in shadow; 0 requires none.
+    /// Minimum number of shadow containers covered by a fairness check; 0 if no check is required.
     pub fairness_containers: u64,
 }
 
@@ -78,16 +78,16 @@ canonical!(struct Requirements { evaluation, shadow_ms, shadow_containers, secon
 /// The result of comparing a candidate's holds in shadow between groups of containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FairnessCheck {
-    /// The containers that it had judged in shadow.
+    /// The number of containers that the candidate had assessed in shadow.
     pub containers: u64,
-    /// The groups that it holds disproportionately.
+    /// The number of groups that the candidate holds disproportionately.
     pub disparities: u32,
 }
 
 canonical!(struct FairnessCheck { containers, disparities });
 
 impl Requirements {
-    /// Whether any checkpoint is lower than it was.
+    /// Returns whether any requirement is weaker than in `before`.
     pub fn lowers(&self, before: &Self) -> bool {
         (before.evaluation && !self.evaluation)
             || (before.second_approver && !self.second_approver)
@@ -97,20 +97,20 @@ impl Requirements {
     }
 }
 
-/// The result of testing a policy offline, as its proposer states it.
+/// The result of an offline policy evaluation, as reported by the proposer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Evaluation {
     /// SHA-256 of the report file.
     pub report: Digest,
-    /// Honest containers in the test.
+    /// The number of compliant containers in the test.
     pub honest: u32,
-    /// Those of them that the policy held.
+    /// The number of compliant containers that the policy held.
     pub held: u32,
     /// The 95 % interval of the hold rate.
     pub interval: Band,
     /// Threats in the test.
     pub threats: u32,
-    /// Those of them that the policy held.
+    /// The number of threats that the policy held.
     pub detected: u32,
 }
 
@@ -127,16 +127,16 @@ impl fmt::Display for Percent {
     }
 }
 
-/// What the models of a canary make of a container's readings.
+/// The interpretation of a container's readings by a canary's models.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assessment {
     /// The entry that started the canary.
     pub run: EntryNo,
-    /// The candidate.
+    /// The candidate policy.
     pub policy: Digest,
     /// The entry that holds this assessment.
     pub entry: EntryNo,
-    /// Its time.
+    /// The time of that entry.
     pub at: Timestamp,
     /// The evidence that differs from the recorded evidence.
     pub evidence: Vec<Evidence>,
@@ -144,19 +144,20 @@ pub struct Assessment {
 
 canonical!(struct Assessment { run, policy, entry, at, evidence });
 
-/// An inspection's part in a rollout. It is empty before cluster version 3.
+/// An inspection's rollout state. Empty before cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct CaseRollout {
-    /// Its conclusion is the proposal of an observe-only lane.
+    /// The conclusion is only a recommendation from an observe-only lane.
     pub observed: bool,
-    /// From the assessment by a canary until the conclusion.
+    /// The canary's assessment. Cleared at the conclusion.
     pub assessment: Option<Arc<Assessment>>,
 }
 
 canonical!(struct CaseRollout { observed, assessment });
 
 impl Inspection {
-    /// The inspection with the evidence that a policy judges: the assessed evidence for the canary's, else the recorded.
+    /// Returns the inspection with the evidence that `policy` uses: the assessment's evidence for the canary policy,
+    /// otherwise the recorded evidence.
     pub fn as_judged_by(&self, policy: Digest) -> Cow<'_, Self> {
         match self.rollout.assessment.as_deref().filter(|one| one.policy == policy) {
             Some(one) if !one.evidence.is_empty() => Cow::Owned(self.with_evidence(&one.evidence, one.entry, one.at)),
@@ -164,8 +165,8 @@ impl Inspection {
         }
     }
 
-    /// The inspection with other interpretations of its readings. Each piece replaces the one of the same modality and
-    /// readings in the evidence set, or else joins the pass or scan that has those readings.
+    /// Returns a copy with reinterpreted evidence. Each item replaces the member of the evidence set with the same
+    /// modality and readings, or else is added to the pass or scan that has those readings.
     #[must_use]
     pub fn with_evidence(&self, evidence: &[Evidence], entry: EntryNo, at: Timestamp) -> Self {
         let mut case = self.clone();
@@ -187,7 +188,7 @@ impl Inspection {
         case
     }
 
-    /// The pass number of the weighed scan whose readings `evidence` interprets.
+    /// Returns the pass number of the scan in the evidence set whose readings `evidence` interprets.
     fn scan_pass_with_readings_of(&self, evidence: &Evidence) -> Option<PassNo> {
         let weighed = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
         let mut same_readings = weighed.filter(|one| one.evidence.readings == evidence.readings);
@@ -196,7 +197,8 @@ impl Inspection {
             .map(|one| one.pass)
     }
 
-    /// Adds evidence so that it becomes part of the evidence set. A scan lists its evidence, and so does a conclusion that rests on scans.
+    /// Adds `recorded` to the evidence set. For scan evidence, also updates the index lists of the scan and the
+    /// conclusion.
     fn push_weighed_evidence(&mut self, recorded: RecordedEvidence) {
         let position = self.evidence.len() as u32;
         if let Some(scan) = self.scans.iter_mut().find(|scan| scan.pass == recorded.pass) {
@@ -208,7 +210,7 @@ impl Inspection {
         self.evidence.push(recorded);
     }
 
-    /// Where the evidence set has the piece of the same modality and readings.
+    /// Returns the index in `self.evidence` of the evidence set's item with the same modality and readings.
     pub(crate) fn position_of(&self, evidence: &Evidence) -> Option<usize> {
         let mut positions = self.evidence_set().into_iter().map(|position| position as usize);
         positions.find(|position| {

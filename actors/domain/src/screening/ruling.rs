@@ -1,8 +1,8 @@
-//! Rulings that take two officers, and cases that one of them has reserved.
+//! Four-eyes rulings and case reservations.
 //!
-//! Whoever decides second must not lean on who decided first. So the first ruling waits sealed: the decision log has its salted hash, the
-//! ledger keeps what it says and tells nobody, and the second officer's ruling opens it. If they differ, a third one decides and sees both,
-//! or one of the two concedes.
+//! The second officer must decide independently, so the first ruling is sealed: the decision log records only its
+//! salted hash, and the ledger stores its content without exposing it. The second ruling unseals it. If the two differ,
+//! a third officer sees both and decides, or one of the two officers concedes.
 
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::id::{CommandNo, Digest, InspectionNo, Principal, Timestamp};
@@ -10,61 +10,61 @@ use crate::screening::adjudication::{Adjudication, Ruling};
 
 pub use crate::screening::policy::four_eyes::TwoOfficers;
 
-/// A ruling waits so long for another officer, milliseconds: a shift. Then it counts for nothing.
+/// A ruling that awaits another officer expires after one shift, in milliseconds.
 pub const WAITS_MS: u64 = 8 * 3600 * 1000;
-/// A case is reserved for so long at most, milliseconds.
+/// The maximum duration of a reservation, in milliseconds.
 pub const RESERVED_MAX_MS: u64 = 3600 * 1000;
 
-/// An officer works on a case: nobody else begins with it.
+/// An officer's temporary lock on a case, which stops others from starting work on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reservation {
-    /// Who.
+    /// The officer who holds the reservation.
     pub by: Principal,
-    /// Until when.
+    /// The expiry time.
     pub ends: Timestamp,
 }
 
 canonical!(struct Reservation { by, ends });
 
-/// What the first officer has decided.
+/// The content of the first officer's sealed ruling.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FirstRuling {
-    /// What, by whom, when and why.
+    /// The ruling, with its officer, time and reason.
     pub adjudication: Adjudication,
-    /// Random, so that nobody finds out by trying which ruling has the hash.
+    /// A random salt that prevents brute-forcing the ruling from its hash.
     pub salt: [u8; 16],
 }
 
 canonical!(struct FirstRuling { adjudication, salt });
 
 impl FirstRuling {
-    /// What the decision log has of it until it is opened.
+    /// Returns the hash that represents this ruling in the decision log until it is unsealed.
     pub fn seal(&self, no: InspectionNo) -> Digest {
         Digest::of(&to_bytes(&(no, self.clone())))
     }
 }
 
-/// A case that waits for another officer.
+/// The state of a ruling that awaits another officer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Awaited {
-    /// For one who does not know yet what the first one has decided.
+    /// Awaits a second officer, who cannot see the first ruling yet.
     Second {
         /// The first officer.
         by: Principal,
-        /// Hash of what was decided.
+        /// The salted hash of the first ruling.
         seal: Digest,
-        /// When.
+        /// The time of the first ruling.
         at: Timestamp,
-        /// When it counts for nothing any more.
+        /// When the first ruling expires.
         ends: Timestamp,
     },
-    /// For one who settles what two officers see differently.
+    /// Awaits a third officer to resolve a disagreement.
     Third {
-        /// What the first one has decided.
+        /// The first officer's ruling.
         first: Adjudication,
-        /// And the second one.
+        /// The second officer's ruling.
         second: Adjudication,
-        /// When both count for nothing any more.
+        /// When both rulings expire.
         ends: Timestamp,
     },
 }
@@ -72,14 +72,14 @@ pub enum Awaited {
 canonical!(enum Awaited { 1 => Second { by, seal, at, ends }, 2 => Third { first, second, ends } });
 
 impl Awaited {
-    /// When it is over.
+    /// Returns the expiry time.
     pub fn ends(&self) -> Timestamp {
         match self {
             Self::Second { ends, .. } | Self::Third { ends, .. } => *ends,
         }
     }
 
-    /// The ruling with which an officer concedes a disagreement: that of the other one.
+    /// Returns the other officer's ruling, which `officer` must adopt to concede a disagreement.
     pub(crate) fn concession(&self, officer: &Principal) -> Option<Ruling> {
         match self {
             Self::Third { first, second, .. } if first.by == *officer => Some(second.ruling),
@@ -88,7 +88,7 @@ impl Awaited {
         }
     }
 
-    /// Whether an officer has decided already.
+    /// Returns whether `officer` has already ruled.
     pub fn has(&self, officer: &Principal) -> bool {
         match self {
             Self::Second { by, .. } => by == officer,
@@ -97,14 +97,14 @@ impl Awaited {
     }
 }
 
-/// How officers stand to an open case.
+/// The reservation and four-eyes state of an open case.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Attention {
-    /// Who works on it.
+    /// The reservation of the officer working on the case.
     pub reservation: Option<Reservation>,
-    /// Whom it waits for.
+    /// The ruling that awaits another officer.
     pub awaited: Option<Awaited>,
-    /// The last command that changed what a ruling rests on, if others came after it.
+    /// The last command that changed facts relevant to a ruling; `None` if that is the case's latest command.
     pub facts: Option<CommandNo>,
 }
 

@@ -14,13 +14,14 @@ use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::Scan;
 
-/// The evidence of a visit's first scan has this pass number. Those of lane passes start at 1.
+/// The pass number assigned to the evidence of a visit's first scan. Lane passes are numbered from 1.
 pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
-/// A scan may precede the arrival or ready time by this long, in milliseconds: reports are late, and so are scanners' links.
+/// The maximum time by which a scan may precede the arrival or ready time, in milliseconds. Allows for delays in
+/// reports and scanner links.
 pub(crate) const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
-/// The same before an export's gate-in: until then, its load can be changed.
+/// The stricter limit before an export's gate-in, because the load can be changed until then.
 const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
-/// A score that has risen by at most this much, in milli-decibans, is taken to show the same load: twice the odds.
+/// The largest score increase still attributed to the same load, in milli-decibans (a doubling of the odds).
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
 pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
@@ -31,31 +32,31 @@ pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
     FindingCode::ImageCopied,
 ];
 
-/// What the ledger makes of a scan.
+/// The ledger's assessment of a scan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScanResult {
-    /// The policy that judged it.
+    /// The policy used for the verdict.
     pub policy: Digest,
-    /// The verdict on this scan by itself. It requires no sensor: only a selection does that.
+    /// The verdict on this scan alone. Ignores required sensors, which apply only to a selection.
     pub verdict: Verdict,
-    /// The verdict also weighs the manifest's evidence.
+    /// Whether the verdict includes the manifest's evidence.
     pub with_manifest: bool,
     /// The inspection that has the same image in another scan.
     pub copy_of: Option<InspectionNo>,
-    /// The suspicion that stands from now on; [`Tier::Release`] for none.
+    /// The resulting uncleared suspicion; [`Tier::Release`] for none.
     pub suspicion: Tier,
-    /// The stage from now on; none if the visit has ended.
+    /// The resulting stage; `None` if the visit has ended.
     pub stage: Option<Stage>,
-    /// The container could leave until now.
+    /// Whether the scan revokes the container's permission to leave.
     pub revokes: bool,
 }
 
 canonical!(struct ScanResult { policy, verdict, with_manifest, copy_of, suspicion, stage, revokes });
 
-/// A scan in its latest revision, as its inspection has it.
+/// The latest revision of a scan, as stored in its inspection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedScan {
-    /// The record.
+    /// The scan record.
     pub scan: Arc<Scan>,
     /// The entry of its latest analysis.
     pub entry: EntryNo,
@@ -63,19 +64,20 @@ pub struct RecordedScan {
     pub at: Timestamp,
     /// The pass number of its evidence.
     pub pass: PassNo,
-    /// Its current evidence: positions in [`Inspection::evidence`], with the manifest's first if that was weighed.
+    /// Indices of the scan's current evidence in [`Inspection::evidence`]. The manifest's evidence comes first, if it
+    /// was used.
     pub evidence: Vec<u32>,
-    /// The policy that judged it.
+    /// The policy used for the verdict.
     pub policy: Digest,
     /// The verdict on this scan by itself.
     pub verdict: Verdict,
-    /// The digest of the declarations that the verdict rests on; none for the scan alone.
+    /// The digest of the declarations used for the verdict; `None` if only the scan was used.
     pub manifest: Option<Digest>,
-    /// It was judged before any declared goods were weighed, so the first declaration may explain what it shows.
+    /// The scan was assessed without declared goods, so the first declaration may still explain its findings.
     pub provisional: bool,
     /// The inspection that has the same image in another scan.
     pub copy_of: Option<InspectionNo>,
-    /// It turned out to show another container.
+    /// The scan was found to belong to another container.
     pub detached: bool,
     /// An officer has referred the container for a scan since its capture.
     pub(crate) before_referral: bool,
@@ -90,30 +92,30 @@ canonical!(struct RecordedScan {
 /// Why a scan cannot satisfy a selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flaw {
-    /// It shows another container.
+    /// The scan shows another container.
     Detached,
-    /// Its image is a copy of an earlier one.
+    /// The image is a copy of an earlier image.
     Copy,
-    /// None of its files gave evidence, or one of its X-ray views is missing.
+    /// No file produced evidence, or an X-ray view is missing.
     Unreadable,
-    /// It was captured before this visit.
+    /// The scan was captured before this visit.
     TooOld,
-    /// Its capture time is in the future.
+    /// The capture time is in the future.
     Future,
-    /// Its sender serves only a terminal where the container is not.
+    /// The sender is restricted to a different terminal.
     OtherTerminal,
-    /// An officer has asked for a scan since.
+    /// An officer requested a scan after this scan was captured.
     BeforeReferral,
-    /// It stands for a portal alarm that was matched by time alone.
+    /// The record represents a portal alarm that was matched by time alone.
     Nearby,
-    /// It stands for an unidentified scan that may be of this container.
+    /// The record represents an unidentified scan that may show this container.
     Candidate,
-    /// Its record could be read only in part.
+    /// The record is only partly readable.
     Damaged,
 }
 
 impl Flaw {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Detached => "detached",
@@ -129,7 +131,7 @@ impl Flaw {
         }
     }
 
-    /// In one sentence.
+    /// Returns a one-sentence explanation for users.
     pub fn description(self) -> &'static str {
         match self {
             Self::Detached => "It was reassigned to another container.",
@@ -146,7 +148,7 @@ impl Flaw {
     }
 }
 
-/// The verdict on one scan. `case` has its evidence, and perhaps the manifest's.
+/// Computes the verdict on one scan. `case` contains the scan's evidence and optionally the manifest's.
 pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool) -> Verdict {
     let unrequired = Policy {
         required: Vec::new(),
@@ -160,7 +162,7 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
         .map(|finding| finding.code)
         .chain(is_copy.then_some(FindingCode::ImageCopied))
         .collect();
-    // Findings about the documents had their effect at the selection.
+    // Document findings were already applied during selection.
     verdict.reasons.retain(|reason| match reason {
         Reason::Found { code, .. } => codes.contains(code),
         _ => true,
@@ -175,7 +177,7 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
     verdict
 }
 
-/// Puts the worst reason first, and gives the verdict its tier.
+/// Sorts the reasons by descending severity and sets the verdict's tier from the first.
 pub(super) fn rank_reasons(verdict: &mut Verdict) {
     verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
     let worst_first = |a: &Reason, b: &Reason| b.tier().cmp(&a.tier()).then_with(|| a.cmp(b));
@@ -187,7 +189,8 @@ pub(super) fn rank_reasons(verdict: &mut Verdict) {
     verdict.tier = verdict.reasons[0].tier();
 }
 
-/// Whether a scan's evidence replaces the same sensor's of a called-up pass: it is clearer, and the pass shows nothing that would be lost.
+/// Returns whether scan evidence replaces the same sensor's evidence from a called-up pass. The scan must be clearer,
+/// and nothing that the pass detected may be lost.
 pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let (Some(new), Some(old)) = (scan.total(), pass.total()) else {
         return false;
@@ -207,19 +210,20 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
 }
 
 impl Scan {
-    /// Whether a lane recorded it under the rules of cluster version 6 or later, over any transport.
+    /// Returns whether a lane recorded this scan under cluster version 6 or later, over any transport.
     pub(crate) fn is_lane_record(&self) -> bool {
         self.origin.lane().is_some() && self.can_satisfy_selection()
     }
 }
 
 impl RecordedScan {
-    /// Whether nothing but its upload can be the reason that it needs an officer.
+    /// Returns whether this is an uploaded scan with no other reason for review.
     pub(crate) fn is_clean_upload(&self) -> bool {
         self.scan.uploader().is_some() && self.verdict.tier == Tier::Release && self.suspicion <= Tier::Review
     }
 
-    /// The suspicion after another analysis of this scan. Only the first declared goods lower it, and only a new reason raises it.
+    /// Returns the suspicion after a reanalysis. Only the first declaration of goods can lower it, and only a new
+    /// reason can raise it.
     pub(crate) fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
         let same_input = self.scan.readings().eq(scan.readings()) && self.scan.findings == scan.findings;
         if self.provisional && is_undecided && same_input && self.suspicion <= self.verdict.tier {
@@ -239,27 +243,27 @@ impl RecordedScan {
 }
 
 impl Inspection {
-    /// Whether a scan opened this visit, and no document has named the container since.
+    /// Returns whether a scan opened this visit and no document has mentioned the container since.
     pub fn is_unannounced(&self) -> bool {
         self.findings.iter().any(|one| one.code == FindingCode::Unannounced)
     }
 
-    /// Whether a scan opened this visit under a number that is missing or cannot be right.
+    /// Returns whether a scan opened this visit with a missing or invalid container number.
     pub fn is_unidentified(&self) -> bool {
         self.is_unannounced() && !self.equipment.findings().is_empty()
     }
 
-    /// Whether it is profiled, and neither in a pass nor decided. A lane may have called it up.
+    /// Returns whether the container is profiled but neither in a pass nor decided. It may have been called up.
     pub fn is_before_pass(&self) -> bool {
         matches!(self.stage, Stage::Profiled | Stage::Queued | Stage::Assigned { .. })
     }
 
-    /// The scan with this id.
+    /// Returns the scan with this id.
     pub fn scan(&self, id: Digest) -> Option<&RecordedScan> {
         self.scans.iter().find(|one| one.scan.id == id)
     }
 
-    /// Whether it was stopped by the alarm of an unidentified inspection.
+    /// Returns whether this container was stopped by an alarm from the `unidentified` inspection.
     pub fn has_nearby_alarm_of(&self, unidentified: &Self) -> bool {
         let mut nearby = self
             .scans
@@ -268,7 +272,7 @@ impl Inspection {
         nearby.any(|one| unidentified.scan(one.scan.revision).is_some())
     }
 
-    /// Whether officers have released it after an examination that found nothing.
+    /// Returns whether officers released the container after an examination that found nothing.
     pub(crate) fn is_released_after_examination(&self) -> bool {
         let last = self.adjudications.last().zip(self.targeting.examinations.last());
         self.stage == Stage::Released
@@ -276,8 +280,8 @@ impl Inspection {
             && last.is_some_and(|(ruled, examined)| ruled.at >= examined.at)
     }
 
-    /// The suspicion of a further scan, without the reasons that were known at its last examination. Radiation and the findings that
-    /// always need an officer are never taken as known.
+    /// Returns the suspicion from a new scan, ignoring reasons already known at the last examination. Radiation and
+    /// `ALWAYS_SUSPICIOUS` findings are never ignored.
     pub(crate) fn suspicion_beyond_examination(&self, evidence: &[Evidence], verdict: &Verdict) -> Tier {
         let mut codes = evidence
             .iter()
@@ -315,14 +319,14 @@ impl Inspection {
         new.map(Reason::tier).fold(Tier::Release, Tier::max)
     }
 
-    /// The pass number that the evidence of a further scan gets.
+    /// Returns the pass number for the next scan's evidence.
     pub fn next_scan_pass(&self) -> PassNo {
         self.scans
             .last()
             .map_or(FIRST_SCAN_PASS, |last| PassNo(last.pass.0 + 1))
     }
 
-    /// The strongest suspicion of its scans and their readers that no officer has cleared; [`Tier::Release`] for none.
+    /// Returns the highest uncleared suspicion from scans and image reviews, or [`Tier::Release`] if there is none.
     pub fn suspicion(&self) -> Tier {
         let each = self.scans.iter().map(|one| one.suspicion);
         let adverse = self.image_reviews.iter().any(|one| one.is_adverse());
@@ -331,7 +335,7 @@ impl Inspection {
             .unwrap_or(Tier::Release)
     }
 
-    /// Whether scans need an officer, and only because they were uploaded.
+    /// Returns whether some scans need review, solely because they were uploaded.
     pub fn has_only_clean_uploads_open(&self) -> bool {
         let mut open = self.scans.iter().filter(|one| one.suspicion > Tier::Release).peekable();
         open.peek().is_some()
@@ -339,21 +343,21 @@ impl Inspection {
             && !self.image_reviews.iter().any(|one| one.is_adverse())
     }
 
-    /// What the sensors of a scan say.
+    /// Returns a scan's sensor evidence, excluding the manifest's.
     pub fn scan_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
         let mut evidence = self.evidence_at(&scan.evidence);
         evidence.retain(|one| one.modality.is_measured());
         evidence
     }
 
-    /// Whether a scan raises no suspicion, but one of its sensors could not see the whole load.
+    /// Returns whether a scan raises no suspicion but has a shielded sensor, which could not see the whole load.
     pub fn is_inconclusive(&self, scan: &RecordedScan) -> bool {
         let mut totals = self.scan_evidence(scan).into_iter().filter_map(Evidence::total);
         scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
     }
 
-    /// Sending an image again with a new date does not make it newer. An ordered rescan shows the same load, so it is bound to be similar;
-    /// only an exact copy is not taken for one.
+    /// Returns the earliest scan with the same image, so that resubmitting an image cannot refresh its date. A
+    /// requested rescan shows the same load and is expected to be similar, so it matches only if it is an exact copy.
     fn first_submission<'a>(&'a self, one: &'a RecordedScan) -> &'a RecordedScan {
         let may_be_rescan = self.awaits_rescan() || self.visit.lane_work.completion.is_some();
         let sizes = |of: &'a RecordedScan| {
@@ -370,7 +374,7 @@ impl Inspection {
         same.min_by_key(|other| other.scan.captured_at).unwrap_or(one)
     }
 
-    /// Why a scan cannot satisfy this visit's selection.
+    /// Returns the reason why a scan cannot satisfy this visit's selection, if any.
     pub fn flaw_of(&self, one: &RecordedScan) -> Option<Flaw> {
         let began = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
         let first = self.first_submission(one);
@@ -413,19 +417,19 @@ impl Inspection {
         flaws.into_iter().find_map(|(has, flaw)| has.then_some(flaw))
     }
 
-    /// The scans that can satisfy its selection.
+    /// Returns the scans that can satisfy the selection.
     pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         self.scans
             .iter()
             .filter(|one| one.scan.can_satisfy_selection() && self.flaw_of(one).is_none())
     }
 
-    /// The evidence that its usable scans offer for a conclusion: for each sensor the clearest, and of those the latest.
+    /// Returns the index of the best evidence per sensor among usable scans: the clearest, then the latest.
     pub(crate) fn usable_evidence(&self) -> Vec<u32> {
         self.best_evidence(self.usable_scans())
     }
 
-    /// Adds to an evidence set the best evidence of these scans, for each sensor that the set lacks.
+    /// Adds the best evidence from `scans` for each sensor that `set` lacks.
     pub(crate) fn supplemented<'a>(
         &'a self,
         mut set: Vec<u32>,
@@ -456,7 +460,7 @@ impl Inspection {
         positions
     }
 
-    /// The scans that contribute to its [evidence set](Self::evidence_set), in order of recording.
+    /// Returns the scans that contribute to the [evidence set](Self::evidence_set), in recording order.
     pub fn weighed_scans(&self) -> impl Iterator<Item = &RecordedScan> {
         let positions = if self.scans.is_empty() {
             Vec::new()
@@ -468,14 +472,14 @@ impl Inspection {
         self.scans.iter().filter(is_weighed)
     }
 
-    /// Whether its conclusion, or the evidence that completed it, rests on this scan.
+    /// Returns whether the conclusion, or the evidence that later completed it, uses `scan`.
     pub fn rests_on(&self, scan: &RecordedScan) -> bool {
         let completed = self.visit.lane_work.completion.iter().flat_map(|one| &one.evidence);
         let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
         weighed.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
     }
 
-    /// Whether it was released on a scan that its arrival, reported since, shows to be too old.
+    /// Returns whether an automatic release used a scan that is too old for the arrival time reported later.
     pub(crate) fn rests_on_old_scan(&self) -> bool {
         let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
         let is_old = |one| self.rests_on(one) && self.flaw_of(one) == Some(Flaw::TooOld);
@@ -485,14 +489,14 @@ impl Inspection {
             && self.scans.iter().any(is_old)
     }
 
-    /// The manifest's evidence, unless the declarations have changed since or no document has come.
+    /// Returns the manifest's evidence, or `None` if it is outdated or no document has arrived.
     pub(crate) fn current_manifest_evidence(&self) -> Option<&Evidence> {
         let weighed = self.manifest_evidence().filter(|_| !self.is_unannounced())?;
         (weighed.digest == self.manifest_digest()).then_some(weighed)
     }
 
-    /// The next scan that has to be analysed again, because documents or its trailer's second container have come since.
-    /// Selection and conclusion wait for that.
+    /// Returns the next scan that needs reanalysis because new documents or the trailer's second container have
+    /// arrived. Selection and conclusion wait for the reanalysis.
     pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
         let is_in_pass = matches!(self.stage, Stage::InPass { .. });
         let waits = (self.is_before_pass() || is_in_pass) && self.conclusion.is_none();
@@ -507,7 +511,8 @@ impl Inspection {
         })
     }
 
-    /// Whether a weighing of this container alone shows an excess, and its lane has since recorded a second container with it.
+    /// Returns whether a single-container weighing shows excess mass, and the same lane later recorded a second
+    /// container on the trailer.
     pub(crate) fn may_be_trailer_excess(&self, one: &RecordedScan) -> bool {
         let shows_trailer = |other: &RecordedScan| {
             other.scan.containers == 2
@@ -524,12 +529,12 @@ impl Inspection {
                 && only.findings.iter().any(|noted| noted.finding.code == FindingCode::MassOverDeclared))
     }
 
-    /// The scan that explains the case better than its conclusion: the most suspicious one, or else the latest.
+    /// Returns the most suspicious scan (the latest, on a tie) if it explains the case better than the conclusion.
     pub fn leading_scan(&self) -> Option<&RecordedScan> {
         let worst = |one: &&RecordedScan| (one.verdict.tier, !one.evidence.is_empty(), one.scan.captured_at);
         let scan = self.scans.iter().filter(|one| !one.detached).max_by_key(worst)?;
         let Some(conclusion) = &self.conclusion else {
-            // A clean scan says nothing about a container that is still to pass its lane.
+            // A clean scan is irrelevant while the container still has to pass through a lane.
             let waits = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
             return (scan.verdict.tier > Tier::Release || !(waits || scan.evidence.is_empty())).then_some(scan);
         };
@@ -538,13 +543,13 @@ impl Inspection {
         (scan.verdict.tier > concluded || (is_open && scan.verdict.tier == concluded)).then_some(scan)
     }
 
-    /// The policy under which its leading scan, or else its conclusion, is explained.
+    /// Returns the policy used to explain the case: that of the leading scan, or else of the conclusion.
     pub fn explained_policy(&self) -> Option<&Digest> {
         let concluded = self.conclusion.as_ref().map(|one| &one.policy);
         self.leading_scan().map(|scan| &scan.policy).or(concluded)
     }
 
-    /// The tier of its conclusion, or that of a more suspicious scan.
+    /// Returns the tier of the conclusion, or of a more suspicious scan.
     pub fn proposed_tier(&self) -> Option<Tier> {
         let scanned = self
             .leading_scan()
@@ -554,7 +559,8 @@ impl Inspection {
             .image_reviews
             .iter()
             .any(|one| one.outcome > Some(ImageVerdict::Clear));
-        // The wait for an analyst is no proposal to stop a container. Nor is an early exit that an officer has accepted.
+        // Neither waiting for an analyst nor an early exit accepted by an officer counts as a recommendation to stop
+        // the container.
         let is_settled = |one: Blocker| one == Blocker::UnreleasedExit && !self.adjudications.is_empty();
         let only_waited = !self.image_reviews.is_empty()
             && self.adjudications.iter().all(|one| one.ruling == Ruling::Release)
@@ -573,7 +579,7 @@ impl Inspection {
         scanned.max(concluded).max(completed).max(read.then_some(Tier::Review))
     }
 
-    /// The sensors that its next scan needs, and that no usable scan has.
+    /// Returns the required sensors that no usable scan covers.
     pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
         let has = self.evidence_at(&self.usable_evidence());
         let mut needs = self.needs(policy);

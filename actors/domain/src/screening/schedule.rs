@@ -1,9 +1,10 @@
-//! Which container goes to which lane next: a pure planner. It proposes; the ledger grants.
+//! A pure planner that proposes container-to-lane assignments for the ledger to validate.
 //!
-//! Rule: take the containers by priority, then by the earlier of "cut-off less expected service" and "waiting since plus
-//! the longest wait"; give each the able lane where it is expected to be finished first, with a penalty for abilities
-//! that the container does not need; commit only the container that is next on a lane with a free slot. Late commitment
-//! needs no re-shuffling when things change, and a deadline order with an ageing cap starves nobody.
+//! Containers are ordered by priority, then by the earlier of `due time - shortest pass` and
+//! `ready time + longest wait`. Each goes to the capable lane with the earliest expected finish, with a penalty for
+//! sensors that the container does not need. Only the next container on each lane with a free slot is committed.
+//!
+//! Committing late avoids reassignments when conditions change, and the ageing cap prevents starvation.
 
 use crate::base::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
 use crate::sensing::evidence::Modality;
@@ -11,51 +12,51 @@ use crate::sensing::evidence::Modality;
 /// A container that waits for a lane.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Waiting {
-    /// Its inspection.
+    /// The container's inspection.
     pub inspection: InspectionNo,
-    /// The inspection's version, which the assignment expects unchanged.
+    /// The inspection's version. The assignment is valid only while it is unchanged.
     pub version: CommandNo,
     /// Higher goes first.
     pub priority: u8,
-    /// Since when it could have been called up.
+    /// When the container became ready for call-up.
     pub ready_at: Timestamp,
-    /// When it must leave.
+    /// The departure deadline.
     pub due_at: Option<Timestamp>,
-    /// What the policy requires of it.
+    /// The modalities that the policy requires.
     pub needs: Vec<Modality>,
 }
 
-/// A lane that might take containers: open, placed, called up by the scheduler.
+/// A lane eligible for assignments: open, placed on a node and controlled by the scheduler.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
     /// The lane.
     pub lane: LaneId,
-    /// Its actor's epoch, which the assignment expects unchanged.
+    /// The lane actor's epoch. The assignment is valid only while it is unchanged.
     pub epoch: Epoch,
-    /// What it can measure right now.
+    /// The modalities currently available.
     pub can: Vec<Modality>,
-    /// When it is expected to be free.
+    /// When the lane is expected to be free.
     pub free_at: Timestamp,
-    /// What a pass on it takes on average, seconds.
+    /// The mean pass duration, in seconds.
     pub pass_s: u32,
-    /// Nothing is called up to it yet.
+    /// Whether the lane's call-up slot is empty.
     pub slot_free: bool,
 }
 
-/// What the planner may weigh.
+/// Tuning parameters of the planner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlanRules {
-    /// After waiting so long a container goes before all that are due later, milliseconds.
+    /// The wait after which a container is treated as due, in milliseconds.
     pub longest_wait_ms: u64,
-    /// What using a lane with one ability more than needed counts, milliseconds.
+    /// The penalty for each modality of a lane that the container does not need, in milliseconds.
     pub spare_ability_ms: u64,
-    /// How many waiting containers are looked at; the rest wait for the next plan.
+    /// The maximum number of containers considered per plan.
     pub horizon: usize,
 }
 
 impl Default for PlanRules {
-    /// An hour of ageing and half a minute for each spare ability: the values with which earliest-due order keeps both
-    /// lateness and longest wait low in simulation (8 lanes, three seeds).
+    /// In simulation (8 lanes, three seeds), these ageing and penalty values keep both lateness and the longest wait
+    /// low.
     fn default() -> Self {
         Self {
             longest_wait_ms: 3_600_000,
@@ -65,20 +66,20 @@ impl Default for PlanRules {
     }
 }
 
-/// One step of a plan.
+/// A proposed assignment of a container to a lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Assignment {
     /// The container's inspection.
     pub inspection: InspectionNo,
-    /// Its version when it was planned.
+    /// The inspection's version at planning time.
     pub expect: CommandNo,
     /// The lane.
     pub lane: LaneId,
-    /// Its epoch when it was planned.
+    /// The lane's epoch at planning time.
     pub lane_epoch: Epoch,
 }
 
-/// The assignments to commit now: at most one a lane.
+/// Returns the assignments to commit now, at most one per lane.
 pub fn plan(now: Timestamp, waiting: &[Waiting], lanes: &[Candidate], rules: &PlanRules) -> Vec<Assignment> {
     let shortest_pass_ms = lanes.iter().map(pass_ms).min().unwrap_or(0);
     let mut order: Vec<&Waiting> = waiting.iter().collect();

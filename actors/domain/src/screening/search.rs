@@ -1,4 +1,4 @@
-//! What inspections can be searched by.
+//! Search criteria for inspections, and the attributes they match against.
 
 use std::collections::BTreeSet;
 
@@ -11,27 +11,27 @@ use crate::policy::Tier;
 use crate::routing::{BillNo, Direction};
 use crate::screening::radiation_alarm::nuclides;
 
-/// What has become of a container so far. Unlike its stage, this does not change when it departs.
+/// A container's outcome so far. Unlike the stage, it does not change on departure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disposition {
-    /// It has no conclusion yet.
+    /// No conclusion yet.
     Pending,
-    /// It is under review, or held for an examination.
+    /// Under review, or held for an examination.
     Held,
-    /// The engine or an officer released it.
+    /// Released by the engine or an officer.
     Released,
-    /// Customs seized it.
+    /// Seized by customs.
     Seized,
-    /// Its announcement was withdrawn.
+    /// The announcement was withdrawn.
     Withdrawn,
-    /// An observe-only lane scanned it, and nobody has decided about it here.
+    /// Scanned by an observe-only lane, with no decision recorded.
     Observed,
-    /// Its visit was closed without a release.
+    /// The visit was closed without a release.
     Closed,
 }
 
 impl Disposition {
-    /// The disposition of an inspection, open or closed.
+    /// Returns the disposition of an open or closed inspection.
     pub fn of(case: &Inspection) -> Self {
         let seized = case
             .adjudications
@@ -52,7 +52,7 @@ impl Disposition {
         }
     }
 
-    /// The word in the API and on the command line.
+    /// Returns the name used in the API and on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Pending => "pending",
@@ -66,12 +66,12 @@ impl Disposition {
     }
 }
 
-/// A search. All conditions must hold, and an empty one always does. Each condition on goods may be met by another goods item.
+/// A search query. All non-empty conditions must match. Conditions on goods may match different goods items.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Query {
     /// Any part of the container number: at least [`Self::CONTAINER_MIN`] ASCII letters and digits.
     pub container: String,
-    /// Words of the goods descriptions, all of which must occur. One of three letters or more also matches as a prefix.
+    /// Words that must all occur in the goods descriptions. Words of three or more letters also match as prefixes.
     pub goods: Vec<String>,
     /// Prefixes of commodity codes, digits only; one must match.
     pub hs_codes: Vec<String>,
@@ -83,31 +83,31 @@ pub struct Query {
     pub vessel: String,
     /// The number of an inbound or outbound voyage.
     pub voyage: String,
-    /// A declared seal: its letters and digits.
+    /// A declared seal number, letters and digits only.
     pub seal: String,
-    /// A seal that an examiner applied also counts.
+    /// Whether `seal` also matches seals applied by examiners.
     pub examiners_seals: bool,
-    /// The reference of one of its documents: its letters and digits.
+    /// A document reference, letters and digits only.
     pub reference: String,
-    /// Words of what its latest examination found, all of which must occur.
+    /// Words that must all occur in the finds of the latest examination.
     pub find: Vec<String>,
-    /// Its latest examination found something.
+    /// Matches only if the latest examination found something.
     pub found: bool,
-    /// One of its [`threats`]: its letters and digits.
+    /// One of the case's [`threats`], letters and digits only.
     pub threat: String,
-    /// Words of the names of its [`officers`], all of which must occur.
+    /// Words that must all occur in the names of the case's [`officers`].
     pub officer: Vec<String>,
-    /// It has one of these directions.
+    /// Directions; one must match.
     pub directions: Vec<Direction>,
     /// Announced at this time or later.
     pub since: Option<Timestamp>,
     /// Announced before this time.
     pub until: Option<Timestamp>,
-    /// The engine concluded one of these.
+    /// Tiers of the conclusion; one must match.
     pub tiers: Vec<Tier>,
-    /// It has one of these dispositions.
+    /// Dispositions; one must match.
     pub dispositions: Vec<Disposition>,
-    /// Only inspections with a lower number: the page before ended here.
+    /// Pagination cursor: matches only inspections with a lower number.
     pub before: Option<InspectionNo>,
 }
 
@@ -116,7 +116,7 @@ impl Query {
     pub const CONTAINER_MIN: usize = 3;
 }
 
-/// The families that were suspected or found, and the nuclides and substances that detectors identified.
+/// Returns the threat families suspected or found, and the nuclides and substances that detectors identified.
 pub fn threats(case: &Inspection) -> BTreeSet<String> {
     let suspected = reasons(case).filter_map(|reason| match reason {
         Reason::Score { family, .. } => Some(family),
@@ -145,7 +145,7 @@ pub fn threats(case: &Inspection) -> BTreeSet<String> {
         .collect()
 }
 
-/// The officers who ruled on it, examined it, wrote a note on it, or have it on hold.
+/// Returns the officers who ruled on, examined or annotated the case, or have it on hold.
 pub fn officers(case: &Inspection) -> impl Iterator<Item = &Principal> {
     let targeting = &case.targeting;
     let ruled = case.adjudications.iter().map(|one| &one.by);
@@ -155,8 +155,9 @@ pub fn officers(case: &Inspection) -> impl Iterator<Item = &Principal> {
         .chain(targeting.hold.iter().map(|one| &one.by))
 }
 
-/// Why a case waits: the entries of its release gate, and from its verdicts `threat:FAMILY`, `evidence` (missing or
-/// inconclusive) and `finding`. The entry `decision` says nothing, and counts only if there is no other reason.
+/// Returns the reasons why a case is in the backlog: its release blockers, plus `threat:FAMILY`, `evidence` (missing or
+/// inconclusive) and `finding` from its verdicts. The generic `decision` blocker is included only if there is no other
+/// reason.
 pub fn backlog_reasons(case: &Inspection, gate: &[Blocker]) -> BTreeSet<String> {
     let of_verdicts = reasons(case).filter_map(|reason| match reason {
         Reason::Score { family, .. } => Some(format!("threat:{}", family.name())),
@@ -175,7 +176,7 @@ fn reasons(case: &Inspection) -> impl Iterator<Item = Reason> {
     let scans = case.scans.iter().filter(|one| !one.detached).map(|one| &one.verdict);
     let verdicts = case.conclusion.iter().map(|one| &one.verdict).chain(scans);
     verdicts.flat_map(|one| {
-        // An early stop leaves sensors unasked.
+        // Missing evidence is expected after an early stop.
         let reasons = one.without_outstanding().reasons.into_iter();
         reasons.filter(move |reason| !(one.stopped && matches!(reason, Reason::Missing { .. })))
     })

@@ -14,10 +14,11 @@ use crate::base::id::{Digest, EntryNo, InspectionNo, ListName, Principal, RuleNo
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Modality, Weights};
 
-/// The most watch-list hits that an inspection records. Further ones are dropped: the first already leads to review.
+/// The maximum number of watch-list hits recorded per inspection. Further hits are dropped, since the first already
+/// triggers a review.
 pub const HITS_MAX: usize = 64;
 
-/// The strictest control of a container; stricter is greater.
+/// A container's strictest control. Variants are ordered by increasing strictness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Channel {
     /// Release on documents, after the passive checks.
@@ -36,7 +37,7 @@ impl Channel {
     /// All channels, in ascending order.
     pub const ALL: [Self; 4] = [Self::Release, Self::DocumentCheck, Self::Scan, Self::Examination];
 
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Release => "release",
@@ -56,14 +57,14 @@ pub struct Controls {
     pub scan: bool,
     /// A physical examination.
     pub examine: bool,
-    /// Further sensors for the scan, ascending.
+    /// Additional sensors for the scan, in ascending order.
     pub sensors: Vec<Modality>,
 }
 
 canonical!(struct Controls { review, scan, examine, sensors });
 
 impl Controls {
-    /// The one control that a channel stands for.
+    /// Returns only the control that corresponds to `channel`.
     pub fn of(channel: Channel) -> Self {
         Self {
             review: channel == Channel::DocumentCheck,
@@ -73,7 +74,7 @@ impl Controls {
         }
     }
 
-    /// The strictest of them.
+    /// Returns the channel of the strictest control.
     pub fn channel(&self) -> Channel {
         match self {
             Self { examine: true, .. } => Channel::Examination,
@@ -94,14 +95,14 @@ impl Controls {
     }
 }
 
-/// A match on a watch list. Both names are in the personal data store.
+/// A watch-list match. The declared and listed names are in the personal data store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListHit {
     /// The list.
     pub list: ListName,
-    /// The digest of its files.
+    /// The digest of the list's files.
     pub version: Digest,
-    /// The commitment to the record that says what matched which entry.
+    /// The commitment to the record of the matched value and list entry.
     pub record: Digest,
     /// The similarity, in thousandths.
     pub score: u32,
@@ -128,19 +129,20 @@ pub enum Ground {
     Unscreened,
     /// The container is on hold.
     Hold,
-    /// The random draw picked it for this channel.
+    /// The random draw selected this channel.
     Random(Channel),
-    /// Its risk reaches the policy's threshold for this channel.
+    /// The risk reaches the policy's threshold for this channel.
     Risk(Channel),
-    /// Its risk is among the highest, which the scan budget pays for.
+    /// The risk ranks high enough to be covered by the scan budget.
     Budget,
-    /// A finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.
+    /// A document finding prevents release, or the manifest alone reaches an examination threshold.
     Manifest,
-    /// An officer referred it to this channel.
+    /// An officer referred the container to this channel.
     Referral(Channel),
-    /// It was selected under this earlier announcement, which was withdrawn.
+    /// Carried over from this earlier, withdrawn announcement.
     Carried(InspectionNo),
-    /// This partner could not be asked. It requires no control, and is the one ground that is dropped again: after a check.
+    /// This partner could not be queried. Requires no control. Unlike all other grounds, it can be removed, once the
+    /// check succeeds.
     NotChecked(ListName),
 }
 
@@ -161,12 +163,12 @@ pub enum Basis {
     Mandatory,
 }
 
-/// The selection of a container, with all that has accumulated since its announcement.
+/// A container's selection, accumulated since its announcement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selection {
     /// The controls.
     pub controls: Controls,
-    /// The sensors that every container passes. Nobody can waive them.
+    /// The sensors that every container must pass. They cannot be waived.
     pub passive: Vec<Modality>,
     /// The reasons, oldest first.
     pub grounds: Vec<Ground>,
@@ -174,7 +176,7 @@ pub struct Selection {
     pub risk: i32,
     /// The trader's history that is part of the risk.
     pub history: History,
-    /// The random draw; none if the policy scans every container.
+    /// The random draw; `None` if the policy scans every container.
     pub draw: Option<Draw>,
     /// The probability of a scan before the draw, in millionths.
     pub scan_ppm: u32,
@@ -187,7 +189,7 @@ pub struct Selection {
 canonical!(struct Selection { controls, passive, grounds, risk, history, draw, scan_ppm, examine_ppm, policy });
 
 impl Selection {
-    /// The strictest control.
+    /// Returns the channel of the strictest control.
     pub fn channel(&self) -> Channel {
         self.controls.channel()
     }
@@ -197,7 +199,7 @@ impl Selection {
         self.controls.scan || !self.passive.is_empty()
     }
 
-    /// The channel that the random draw picked it for.
+    /// Returns the channel selected by the random draw, if any.
     pub fn drawn(&self) -> Option<Channel> {
         let channels = self.grounds.iter().filter_map(|ground| match ground {
             Ground::Random(channel) => Some(*channel),
@@ -206,7 +208,7 @@ impl Selection {
         channels.max()
     }
 
-    /// How it counts against the budget; none if it is neither scanned nor examined.
+    /// Returns how the selection counts against the budget, or `None` without a scan or examination.
     pub fn basis(&self) -> Option<Basis> {
         if self.drawn().is_some() {
             Some(Basis::Random)
@@ -233,7 +235,7 @@ impl Selection {
         })
     }
 
-    /// The partners that it has not been checked against.
+    /// Returns the partners whose check is outstanding.
     pub fn unchecked(&self) -> impl Iterator<Item = &ListName> {
         self.grounds.iter().filter_map(|ground| match ground {
             Ground::NotChecked(partner) => Some(partner),
@@ -241,7 +243,7 @@ impl Selection {
         })
     }
 
-    /// The inputs with which an auditor re-derives it.
+    /// Returns the inputs that an auditor needs to reproduce the selection.
     pub fn inputs(&self) -> Inputs {
         Inputs {
             proof: self.draw.as_ref().map(|draw| draw.proof),
@@ -264,7 +266,7 @@ pub struct Inputs {
     pub hits: Vec<ListHit>,
     /// A name or a list could not be read.
     pub unscreened: bool,
-    /// The partners that could not be asked. All others have responded.
+    /// The partners that could not be queried. All others have responded.
     pub unchecked: Vec<ListName>,
 }
 
@@ -285,7 +287,7 @@ pub struct Hold {
 
 canonical!(struct Hold { by, at, entry, note });
 
-/// The risk of a manifest with these weights: the strongest suspicion, or without any, the sum of what speaks for it.
+/// Computes a manifest's risk from its largest weight, or from the sum of its weights if none is positive.
 pub fn manifest_risk(policy: &Policy, weights: Weights) -> i32 {
     let strongest = weights.0.into_iter().max().unwrap_or(0);
     let risk: i64 = match strongest > 0 {

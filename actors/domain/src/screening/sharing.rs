@@ -4,14 +4,14 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, ListName, Principal, Timestamp};
 use crate::screening::selection::Day;
 
-/// The most shares, and the most partners.
+/// The maximum number of shares. The same limit applies to partners.
 pub const SHARES_MAX: usize = 32;
-/// The longest name of a share or a partner, in bytes.
+/// The maximum length of a share or partner name, in bytes.
 pub const NAME_MAX: usize = 48;
-/// The name of a partner's list in hits begins with this.
+/// The prefix of a partner's list name in watch-list hits.
 pub const PARTNER_LIST_PREFIX: &str = "partner:";
 
-/// The Ed25519 public key that signs the editions of a share. The partner pins it.
+/// The Ed25519 public key that verifies each published edition of a share. The partner pins it.
 pub type ShareKey = [u8; 32];
 
 /// The terms on which one partner may query one watch list.
@@ -21,7 +21,7 @@ pub struct Terms {
     pub list: ListName,
     /// The authenticated name of the partner, such as `system/north-port`.
     pub grantee: Principal,
-    /// Identifiers per UTC day.
+    /// The number of identifiers that may be queried per UTC day.
     pub quota: u32,
     /// The public key.
     pub key: ShareKey,
@@ -31,10 +31,10 @@ pub struct Terms {
 
 canonical!(struct Terms { list, grantee, quota, key, secret });
 
-/// A shared watch list and its use.
+/// A shared watch list and its usage counters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Share {
-    /// Its terms.
+    /// The terms of access.
     pub terms: Terms,
     /// The number of manual key rotations.
     pub rotations: u32,
@@ -42,7 +42,7 @@ pub struct Share {
     pub day: Timestamp,
     /// Identifiers charged on that day.
     pub used: u32,
-    /// Identifiers charged since it was granted.
+    /// Identifiers charged since the share was granted.
     pub total: u64,
 }
 
@@ -71,38 +71,38 @@ pub struct Partner {
 
 canonical!(struct Partner { share, key });
 
-/// A change of a share or a partner: both the command and the event.
+/// A change to a share or partner, used as both command and event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// The share or the partner.
+    /// The name of the share or partner.
     pub name: ListName,
-    /// What changes.
+    /// The kind of change.
     pub kind: ChangeKind,
-    /// Why.
+    /// The reason for the change.
     pub reason: String,
 }
 
 canonical!(struct Change { name, kind, reason });
 
-/// What a [`Change`] does.
+/// The kind of a [`Change`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ChangeKind {
-    /// Creates a share or changes its quota. An existing share keeps its keys and its count.
+    /// Creates a share or changes its quota. An existing share retains its keys and usage.
     Grant(Terms),
-    /// Replaces the OPRF key of a share. The pinned key stays.
+    /// Replaces the OPRF key of a share. The pinned key is unchanged.
     Rotate,
     /// Ends a share.
     Revoke,
     /// Adds a partner, or replaces its share and pinned key.
     AddPartner(Partner),
-    /// Removes a partner. Its hits stay.
+    /// Removes a partner. Its existing hits are retained.
     RemovePartner,
 }
 
 canonical!(enum ChangeKind { 1 => Grant(terms), 2 => Rotate, 3 => Revoke, 4 => AddPartner(partner), 5 => RemovePartner });
 
 impl ChangeKind {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Grant(_) => "grant",
@@ -123,7 +123,7 @@ impl Change {
         }
     }
 
-    /// Blanks the keys, which differ between two attempts at one grant.
+    /// Zeroes the keys, which differ between retries of the same grant.
     pub(crate) fn blank_keys(&mut self) {
         if let ChangeKind::Grant(terms) = &mut self.kind {
             (terms.key, terms.secret) = ([0; 32], Digest([0; 32]));

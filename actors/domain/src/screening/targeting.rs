@@ -1,4 +1,4 @@
-//! Conditions of targeting rules: typed expressions over what is declared about a container.
+//! Conditions of targeting rules: typed expressions over a container's declared data.
 //!
 //! The `portcullis-rules` crate compiles a subset of CEL into a [`Condition`]. This module holds everything that must give
 //! the same result on every node: the type rules, the canonical encoding and the evaluation.
@@ -19,9 +19,9 @@ pub use self::registry::{
 };
 use crate::screening::inspection::Inspection;
 
-/// The most levels that the tree of a condition may have.
+/// The maximum depth of a condition's expression tree.
 pub const DEPTH_MAX: usize = 32;
-/// The largest encoded tree, in bytes.
+/// The maximum size of an encoded tree, in bytes.
 pub const ENCODED_MAX: usize = 16 * 1024;
 
 /// A boolean expression that is well typed and within the limits. Constructing and decoding both check this.

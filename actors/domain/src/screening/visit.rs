@@ -36,7 +36,7 @@ impl Agency {
     /// Every agency.
     pub const ALL: [Self; 3] = [Self::Customs, Self::FoodSafety, Self::Police];
 
-    /// The word on the command line.
+    /// Returns the name used on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Customs => "customs",
@@ -63,7 +63,7 @@ impl FromStr for Agency {
     }
 }
 
-/// What a stop applies to.
+/// The container or bill that a stop applies to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StopTarget {
     /// One container, announced or not.
@@ -77,9 +77,9 @@ canonical!(enum StopTarget { 1 => Container(equipment), 2 => Bill(number) });
 /// Identifies a stop: each agency has at most one on a target.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StopKey {
-    /// What is stopped.
+    /// The stopped container or bill.
     pub target: StopTarget,
-    /// The only agency that can lift it.
+    /// The only agency that can lift the stop.
     pub agency: Agency,
 }
 
@@ -100,9 +100,9 @@ impl fmt::Display for StopKey {
 pub struct Stop {
     /// Its target and agency.
     pub key: StopKey,
-    /// Who placed it.
+    /// The principal who placed the stop.
     pub by: Principal,
-    /// When.
+    /// When the stop was placed.
     pub at: Timestamp,
     /// The commitment to the reason.
     pub note: Digest,
@@ -115,15 +115,15 @@ canonical!(struct Stop { key, by, at, note });
 pub struct RelatedFind {
     /// The other inspection.
     pub inspection: InspectionNo,
-    /// The bill that they share.
+    /// The bill that both containers share.
     pub bill: BillNo,
-    /// The entry of the release with which an officer closed it.
+    /// The log entry of the officer's release that resolved this related find.
     pub reviewed: Option<EntryNo>,
 }
 
 canonical!(struct RelatedFind { inspection, bill, reviewed });
 
-/// What stops many containers at once, and can be withdrawn if it was a mistake.
+/// A shared cause that stops many containers at once. It can be withdrawn if it was a mistake.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
     /// The find or seizure in this inspection.
@@ -149,24 +149,24 @@ impl fmt::Display for Cause {
 /// A permit to move under customs control. It is not a release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Permit {
-    /// The terminal or scanner site that has to report its arrival.
+    /// The terminal or scanner site that must report the container's arrival.
     pub destination: TerminalId,
     /// The transit time that is allowed, in milliseconds.
     pub within_ms: u64,
-    /// It also covers the way back.
+    /// Whether the permit also covers the return trip.
     pub returns: bool,
-    /// The officer.
+    /// The issuing officer.
     pub by: Principal,
-    /// When it was issued, or when the way back began to apply.
+    /// When the permit was issued, or became valid for the return trip.
     pub at: Timestamp,
-    /// The gate-out; none before it.
+    /// The gate-out time; `None` until the container leaves.
     pub left_at: Option<Timestamp>,
 }
 
 canonical!(struct Permit { destination, within_ms, returns, by, at, left_at });
 
 impl Permit {
-    /// When the container has to have arrived; none before it has left.
+    /// Returns the arrival deadline, or `None` if the container has not left yet.
     pub fn due_at(&self) -> Option<Timestamp> {
         self.left_at.map(|at| at.plus_millis(self.within_ms))
     }
@@ -175,39 +175,40 @@ impl Permit {
 /// The result of a gate's own check of the driver's identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum IdentityCheck {
-    /// The gate reported none.
+    /// The gate reported no check.
     #[default]
     NotReported,
-    /// It passed.
+    /// The check passed.
     Passed,
-    /// It failed.
+    /// The check failed.
     Failed,
 }
 
 canonical!(enum IdentityCheck { 1 => NotReported, 2 => Passed, 3 => Failed });
 
-/// A step of the NQR check of unloaded goods.
+/// The status of the NQR check of unloaded goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NqrStatus {
-    /// An officer ordered it.
+    /// An officer ordered the check.
     Ordered,
-    /// A package had no line of a threat, and at least one threat has a detection limit.
+    /// A package showed no threat's spectral line, and at least one threat has a detection limit.
     NoAlarm,
     /// No threat was found or ruled out.
     Inconclusive,
-    /// A package had a line of a threat that the declared goods do not explain.
+    /// A package showed a threat's spectral line that the declared goods do not explain.
     Alarm,
 }
 
 canonical!(enum NqrStatus { 1 => Ordered, 2 => NoAlarm, 3 => Inconclusive, 4 => Alarm });
 
 impl NqrStatus {
-    /// Whether it opens an entry of the release gate.
+    /// Returns whether this status blocks the container's release.
     pub fn stops_container(self) -> bool {
         matches!(self, Self::Ordered | Self::Alarm)
     }
 
-    /// No later package undoes an alarm, and an inconclusive one does not fulfil an order.
+    /// Returns the status after the result `next`. Later results never clear an alarm, and an inconclusive result does
+    /// not fulfil an order.
     pub(crate) fn followed_by(self, next: Self) -> Self {
         match (self, next) {
             (Self::Alarm, _) | (Self::Ordered, Self::Inconclusive) => self,
@@ -216,16 +217,16 @@ impl NqrStatus {
     }
 }
 
-/// Who took a container through the gate.
+/// The parties that took a container through the gate.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Collector {
-    /// The haulier, the driver and the vehicle's plate. The log holds them sealed.
+    /// The haulier, driver and vehicle plate. They are sealed in the log.
     pub parties: Vec<Party>,
     /// The gate's identity check.
     pub identity_check: IdentityCheck,
-    /// The watch lists that name one of the parties, as found by the node that took the report.
+    /// The watch lists that match a party, as checked by the node that received the report.
     pub listed_on: Vec<ListName>,
-    /// That node could not check every watch list.
+    /// The receiving node could not check every watch list.
     pub unscreened: bool,
 }
 
@@ -234,7 +235,7 @@ canonical!(struct Collector { parties, identity_check, listed_on, unscreened });
 /// The latest reported arrival at a terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Arrival {
-    /// How.
+    /// The mode of arrival.
     pub mode: ArrivalMode,
     /// When it was recorded.
     pub at: Timestamp,
@@ -245,47 +246,48 @@ canonical!(struct Arrival { mode, at });
 /// Why a visit ended other than by the reported departure of a released container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Closure {
-    /// An officer closed it, for this reason.
+    /// An officer closed the visit for this reason.
     Officer(String),
     /// The container arrived again.
     LaterVisit,
-    /// Only a scan had opened it, and the container left or no document came.
+    /// A scan opened the visit without an announcement, and the container left or no document arrived.
     Unannounced,
-    /// Only a scan had opened it, and that scan now belongs to another container.
+    /// A scan opened the visit without an announcement, and was later reassigned to another container.
     Identified,
-    /// The container had left before its release, so that exit has spent the release. If it is not cleared, two officers have
-    /// settled its exit in a recovery. It needs cluster version 6.
+    /// The container left before its release, and that exit counts as its departure. If the container is not cleared,
+    /// two officers settled the exit during a recovery. Requires cluster version 6.
     LeftEarly,
 }
 
 canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit, 3 => Unannounced, 4 => Identified, 5 => LeftEarly });
 
-/// Empty before cluster version 4.
+/// The movements, stops and closure of a container's stay. Empty before cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Visit {
-    /// What reports and plans have said besides the stored declarations, newest first. [`Inspection::routing`] combines both.
+    /// Routing from reports and plans outside the stored declarations; newer values take precedence.
+    /// [`Inspection::routing`] combines both sources.
     pub(crate) reported: Option<Arc<Routing>>,
-    /// The mass in the latest plan or report, in grams, if that is not among the stored declarations.
+    /// The mass in the latest plan or report, in grams, unless that document is among the stored declarations.
     pub(crate) planned_mass_g: Option<u64>,
-    /// Its arrival; none while it is expected, and in ports that report none.
+    /// The latest arrival; `None` before arrival, and in ports that do not report arrivals.
     pub arrival: Option<Arrival>,
-    /// When it last arrived under a permit, and from where.
+    /// The time and origin of the last arrival under a permit.
     pub(crate) transferred: Option<(Timestamp, TerminalId)>,
-    /// Its permit to move, until it has arrived.
+    /// The permit to move, until the container arrives.
     pub permit: Option<Arc<Permit>>,
-    /// The stops that apply to it.
+    /// The stops that apply to the container.
     pub stops: Vec<Arc<Stop>>,
-    /// The latest find on one of its bills.
+    /// The latest find in another container on the same bill.
     pub related_find: Option<Arc<RelatedFind>>,
-    /// Who took it through a gate, oldest first.
+    /// The parties that took the container through a gate, oldest first.
     pub collectors: Vec<Arc<Collector>>,
-    /// Why it ended, if no departure was reported.
+    /// The reason the visit ended, if no departure was reported.
     pub closure: Option<Arc<Closure>>,
-    /// Where the NQR check of its goods stands.
+    /// The status of the NQR check of the goods.
     pub(crate) nqr: Option<NqrStatus>,
-    /// Officers' measurements of its air.
+    /// Officers' measurements of the air in the container.
     pub(crate) air: AirChecks,
-    /// Its advised lane, ordered rescan and late evidence. Opaque, and not part of the canonical encoding.
+    /// The advised lane, requested rescan and late evidence. Opaque, and not part of the canonical encoding.
     #[doc(hidden)]
     pub lane_work: LaneWork,
 }
@@ -295,20 +297,20 @@ canonical!(struct Visit {
 } besides { lane_work });
 
 impl Visit {
-    /// The permit under which the container is on its way, or may leave at this time.
+    /// Returns the permit if it is in use or has not expired at `now`.
     pub fn valid_permit(&self, now: Timestamp) -> Option<&Permit> {
         let permit = self.permit.as_deref();
         permit.filter(|one| one.left_at.is_some() || now.millis_since(one.at) <= PERMIT_VALID_MS)
     }
 
-    /// Whether it has left under a permit and not arrived yet.
+    /// Returns whether the container has left under a permit and not yet arrived.
     pub fn is_in_transit(&self) -> bool {
         self.permit.as_ref().is_some_and(|one| one.left_at.is_some())
     }
 }
 
 impl Inspection {
-    /// Its direction, calls, ports and bills, from all its documents.
+    /// Returns the direction, vessel calls, ports and bills, merged from all documents.
     pub fn routing(&self) -> Routing {
         let mut routing = self.visit.reported.as_deref().cloned().unwrap_or_default();
         routing.fill_gaps(&self.manifest.routing());
@@ -321,7 +323,7 @@ impl Inspection {
         routing
     }
 
-    /// The mass in its latest plan or report, in grams.
+    /// Returns the mass in the latest plan or report, in grams.
     pub(crate) fn planned_mass_g(&self) -> Option<u64> {
         let mut plans = self
             .each_declaration()
@@ -330,12 +332,12 @@ impl Inspection {
         self.visit.planned_mass_g.or_else(|| plans.next()?.declared_mass_g())
     }
 
-    /// Whether a terminal, a gate, a lane or an examiner has had the container.
+    /// Returns whether the container was physically present at a terminal, gate, lane or examination.
     pub(crate) fn was_seen(&self) -> bool {
         self.was_handled() || self.usable_scans().next().is_some()
     }
 
-    /// The same without scans: a scanner may stand outside the gate.
+    /// Like `was_seen`, but ignores scans, because a scanner may be outside the gate.
     pub(crate) fn was_handled(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
         let examined = self.targeting.found().is_some() || self.visit.nqr.is_some() || !self.visit.air.0.is_empty();

@@ -1,37 +1,39 @@
-//! Which barrier orders a device obeys. An order that was overtaken on its way, or that is meant for another container, moves
-//! nothing.
+//! Device-side fencing of barrier orders. Stale orders and orders for another container must not move the barrier.
 
 use thiserror::Error;
 
 use crate::base::id::{EntryNo, Epoch};
 
-/// What the device at a barrier remembers of its orders. It outlives attachments: orders come over any of them.
+/// Tracks the newest barrier order that a device has received. The guard outlives connections, because orders can
+/// arrive on any of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BarrierGuard {
     newest: Option<(Epoch, EntryNo)>,
 }
 
-/// Why a device does not obey a barrier order.
+/// The reason a device rejects a barrier order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum OrderRefusal {
-    /// It is older than one that the device has seen.
-    #[error("the order is older than one of lane epoch {}, log entry {}", .epoch.0, .entry.0)]
+    /// The device has already received a newer order.
+    #[error("the order is superseded by an order with lane epoch {}, log entry {}", .epoch.0, .entry.0)]
     Stale {
         /// The lane epoch of the newest order.
         epoch: Epoch,
         /// The log entry of the newest order.
         entry: EntryNo,
     },
-    /// It is for a container that does not stand before the barrier.
-    #[error("the container of the order does not stand before the barrier")]
+    /// The order is for a container that is not at the barrier.
+    #[error("the order's container is not at the barrier")]
     NotThere,
 }
 
 impl BarrierGuard {
-    /// Judges the order of this lane epoch and log entry; `stands_here` says whether its container stands before the barrier.
+    /// Validates the order with the given lane epoch and log entry. `is_at_barrier` is whether the order's container is
+    /// at the barrier.
     ///
     /// # Errors
-    /// The barrier must not move. An order for another container counts as seen all the same.
+    /// Fails if the order is stale or for another container; the barrier must not move. An order for another container
+    /// is still recorded as the newest.
     pub fn judge(&mut self, epoch: Epoch, entry: EntryNo, stands_here: bool) -> Result<(), OrderRefusal> {
         match self.newest {
             Some(newest) if (epoch, entry) < newest => {
@@ -61,7 +63,7 @@ mod tests {
         });
         assert_eq!(guard.judge(Epoch(5), EntryNo(70), false), Err(OrderRefusal::NotThere));
         assert_eq!(guard.judge(Epoch(5), EntryNo(69), true), stale);
-        assert_eq!(guard.judge(Epoch(4), EntryNo(80), true), stale, "a lane that moved");
+        assert_eq!(guard.judge(Epoch(4), EntryNo(80), true), stale, "older lane epoch");
         assert_eq!(guard.judge(Epoch(5), EntryNo(70), true), Ok(()), "the same order again");
         assert_eq!(guard.judge(Epoch(6), EntryNo(60), true), Ok(()));
     }

@@ -6,12 +6,12 @@ use std::str::FromStr;
 use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_text};
 use crate::base::id::InvalidId;
 
-/// The longest name of a sensor kind or threat family, in bytes.
+/// The maximum length of a sensor kind or threat family name, in bytes.
 pub const CUSTOM_NAME_MAX: usize = 23;
 
 /// The name of a custom sensor kind or threat family: a lower-case ASCII letter, then letters, digits or underscores.
 ///
-/// It is stored inline, so that modalities and families stay `Copy` and a log entry needs no policy to be read.
+/// Stored inline, so that modalities and families stay `Copy` and log entries can be decoded without a policy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CustomName([u8; CUSTOM_NAME_MAX]);
 
@@ -73,7 +73,7 @@ canonical!(newtype Score);
 const MILLION: u64 = 1_000_000;
 
 impl Score {
-    /// The greatest magnitude: 10^9 units. Up to it, a score survives the round trip through a double.
+    /// The maximum magnitude, 10^9 units. Scores in this range round-trip through `f64`.
     pub const MAX: Self = Self(1_000_000_000_000_000);
 
     /// Whether its magnitude is at most [`Self::MAX`].

@@ -1,13 +1,13 @@
-//! The high-water mark of a device's readings, by which replayed readings are detected.
+//! The high-water mark of a device's readings, used to detect replays.
 
 use crate::base::codec::canonical;
 
-/// How far the readings of a device have been used.
+/// The position of the last reading consumed from a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DeviceMark {
     /// The device's boot number.
     pub boot: u64,
-    /// The last sequence number under it.
+    /// The last sequence number within that boot.
     pub sequence: u64,
 }
 

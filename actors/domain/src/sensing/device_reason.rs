@@ -1,4 +1,4 @@
-//! Why a device is not taken, given up, or told that something it sent does not count.
+//! Reason codes for rejecting a device, disconnecting it or discarding its messages.
 
 use std::fmt;
 
@@ -7,20 +7,20 @@ use crate::base::text::Text;
 
 macro_rules! device_reasons {
     ($($variant:ident $text:literal $meaning:literal),* $(,)?) => {
-        /// What a lane, or a node on the way to it, tells a device that it does not go along with. The text form is stable and
-        /// UPPER_SNAKE; `DeviceReason` of the contract has the same names.
+        /// The reason that a lane or relaying node sends to a device with a rejection or disconnect. The text form is
+        /// stable and UPPER_SNAKE, and matches `DeviceReason` in the API.
         #[derive(Debug, Clone, PartialEq, Eq)]
         pub enum DeviceReason {
             $(#[doc = $meaning] $variant,)*
-            /// One that this version does not know, by its text: a lane may run on a newer node than the one that relays.
+            /// An unrecognised code. The lane's node may run a newer version than the relaying node.
             Other(Text),
         }
 
         impl DeviceReason {
-            /// Every reason that this version knows.
+            /// All reasons defined in this version.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// The stable text.
+            /// Returns the stable code.
             pub fn as_str(&self) -> &str {
                 match self {
                     $(Self::$variant => $text,)*
@@ -28,7 +28,7 @@ macro_rules! device_reasons {
                 }
             }
 
-            /// What it means, one sentence.
+            /// Returns a one-sentence description.
             pub fn meaning(&self) -> &'static str {
                 match self {
                     $(Self::$variant => $meaning,)*
@@ -49,7 +49,7 @@ macro_rules! device_reasons {
 }
 
 device_reasons! {
-    // About a reading.
+    // Rejected readings.
     SignatureInvalid "SIGNATURE_INVALID" "The signature does not match this device and reading.",
     ReadingUnreadable "READING_UNREADABLE" "The bytes cannot be decoded as a reading.",
     ReadingOfAnotherDevice "READING_OF_ANOTHER_DEVICE" "The reading names a device other than the attached one.",
@@ -62,7 +62,7 @@ device_reasons! {
     SampleOutOfOrder "SAMPLE_OUT_OF_ORDER" "A later sample was already accepted.",
     ClockOff "CLOCK_OFF" "The capture time is implausible: the device's clock differs from the port's.",
     ReadingOfAnotherPass "READING_OF_ANOTHER_PASS" "The reading belongs to another pass of the container.",
-    // About a container that stands before the lane.
+    // Rejected containers at the lane entrance.
     UnknownContainer "UNKNOWN_CONTAINER" "The container has not been announced.",
     UnknownInspection "UNKNOWN_INSPECTION" "The container has left the port.",
     NotCalledUp "NOT_CALLED_UP" "The lane has called up another container.",
@@ -72,7 +72,7 @@ device_reasons! {
     LaneClosed "LANE_CLOSED" "The lane is closed.",
     LaneBusy "LANE_BUSY" "The lane already has a container.",
     LaneUnable "LANE_UNABLE" "The lane cannot take this container.",
-    // About attaching.
+    // Rejected attach requests.
     TooManyDevices "TOO_MANY_DEVICES" "The node has reached its device limit; attach to another node.",
     UnknownLane "UNKNOWN_LANE" "There is no such lane.",
     UnknownDevice "UNKNOWN_DEVICE" "The device is not in the lane's definition.",
@@ -80,7 +80,7 @@ device_reasons! {
     LaneElsewhere "LANE_ELSEWHERE" "Another node runs the lane; attach there, or without home_only.",
     NotHere "NOT_HERE" "This node is not running the lane; retry shortly.",
     Overloaded "OVERLOADED" "Too many requests are queued; retry shortly.",
-    // Why an attachment ended. Whatever it was, the device attaches again.
+    // Disconnects. The device reattaches in every case.
     LaneMoved "LANE_MOVED" "Another process runs the lane now.",
     LaneGaveUp "LANE_GAVE_UP" "The lane has dropped this attachment.",
     LaneHostLost "LANE_HOST_LOST" "The node that runs the lane cannot be reached.",
@@ -94,8 +94,10 @@ device_reasons! {
 }
 
 impl DeviceReason {
-    /// What a reading that is refused for this says about the container in the lane. A stray one alone casts no doubt: honest
-    /// sensors repeat themselves after a fault of the line, and may still be sending what belongs to a pass that broke off.
+    /// Returns the finding to record for the container in the lane when a reading is rejected for this reason.
+    ///
+    /// A stray reading alone is not suspicious: working sensors retransmit after a connection failure, and may still be
+    /// sending readings of an aborted pass.
     pub fn finding(&self) -> Option<FindingCode> {
         match self {
             Self::SignatureInvalid

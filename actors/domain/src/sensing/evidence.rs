@@ -1,4 +1,4 @@
-//! Evidence: what one source of knowledge says about one container, as fixed-point weights.
+//! Evidence about a container from one source (a sensor or the manifest), as fixed-point weights.
 
 use std::fmt;
 
@@ -9,20 +9,20 @@ pub use crate::sensing::custom::{CUSTOM_NAME_MAX, CustomName, Score};
 use crate::sensing::gas::{GAS_INTERPRETER, GasReading};
 pub use crate::sensing::modality::Modality;
 
-/// What is being looked for.
+/// A category of threat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ThreatFamily {
     /// Drugs.
     Narcotics,
     /// Explosives.
     Explosives,
-    /// Nuclear and other radioactive material out of control.
+    /// Nuclear and other radioactive material outside regulatory control.
     Nuclear,
     /// Weapons.
     Weapons,
     /// People.
     People,
-    /// Goods that are not what is declared.
+    /// Undeclared or misdeclared goods.
     Undeclared,
     /// A family that the port defines in its policy. Only custom sensor kinds give evidence of it.
     Custom(CustomName),
@@ -56,7 +56,7 @@ impl ThreatFamily {
         }
     }
 
-    /// Its name in policies, output and logs.
+    /// Returns the name used in policies, output and logs.
     pub fn name(&self) -> &str {
         match self {
             Self::Custom(name) => name.as_str(),
@@ -78,7 +78,7 @@ impl ThreatFamily {
         built_in.unwrap_or(Self::Custom(name))
     }
 
-    /// The keyword of a built-in family, and `custom` for any other. [`Self::name`] tells those apart.
+    /// Returns the keyword of a built-in family, or `custom`. Use [`Self::name`] to distinguish custom families.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Narcotics => "narcotics",
@@ -98,21 +98,21 @@ impl fmt::Display for ThreatFamily {
     }
 }
 
-/// Whether a source could see what it was asked to look at. Worse is greater.
+/// How well a source could observe the load, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Ability {
-    /// It could see.
+    /// The measurement was unobstructed.
     Clear,
-    /// It could see with reservations, which are findings.
+    /// The measurement had limitations, which are recorded as findings.
     Degraded,
-    /// It could not see. This is not the same as having seen nothing.
+    /// The load could not be observed. This is not a negative result.
     Shielded,
 }
 
 canonical!(enum Ability { 1 => Clear, 2 => Degraded, 3 => Shielded });
 
 impl Ability {
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Clear => "clear",
@@ -128,27 +128,27 @@ impl fmt::Display for Ability {
     }
 }
 
-/// Weight of evidence for each family: log-likelihood ratio, threat against none, in milli-decibans
-/// (10,000 log10 LR). Positive speaks for the threat.
+/// Weight of evidence per family: the log-likelihood ratio of threat versus no threat, in milli-decibans (10,000 log10
+/// LR). Positive values indicate the threat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Weights(pub [i32; 6]);
 
 canonical!(newtype Weights);
 
-/// No single source may weigh more than this, in milli-decibans: a likelihood ratio of 10,000,000 is beyond what any
-/// sensor's model can be trusted to know.
+/// The maximum weight magnitude of a single source, in milli-decibans. No sensor model is reliable at a likelihood
+/// ratio of 10,000,000.
 pub const WEIGHT_LIMIT: i32 = 70_000;
 
 impl Weights {
-    /// Says nothing about anything.
+    /// Neutral weights for all families.
     pub const ZERO: Self = Self([0; 6]);
 
-    /// Weight for one family; 0 for a custom one.
+    /// Returns the weight for `family`, or 0 for a custom family.
     pub fn of(self, family: ThreatFamily) -> i32 {
         self.0.get(family.index()).copied().unwrap_or(0)
     }
 
-    /// The same weights with one built-in family's replaced.
+    /// Returns a copy with the weight of one built-in family replaced.
     pub fn with(mut self, family: ThreatFamily, milli_decibans: i32) -> Self {
         if let Some(weight) = self.0.get_mut(family.index()) {
             *weight = milli_decibans;
@@ -157,30 +157,30 @@ impl Weights {
     }
 }
 
-/// The state of a source's knowledge after one sample.
+/// A source's cumulative evidence after one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Step {
-    /// After which sample of the pass.
+    /// The last sample included.
     pub sample: SampleNo,
-    /// How well it could see so far.
+    /// The observation quality so far.
     pub ability: Ability,
-    /// What everything up to here weighs (cumulative, not the step's own share).
+    /// The cumulative weights of all samples so far.
     pub weights: Weights,
 }
 
 canonical!(struct Step { sample, ability, weights });
 
-/// The most steps one piece of evidence may have; with eight sources a leaf stays far below 64 KiB.
+/// The maximum number of steps per evidence item. With eight sources, a leaf stays far below 64 KiB.
 pub const STEPS_MAX: usize = 240;
-/// The most findings one piece of evidence may have.
+/// The maximum number of findings per evidence item.
 pub const EVIDENCE_FINDINGS_MAX: usize = 64;
 
-/// Which readings of a device went in.
+/// The range of a device's readings from which evidence was derived.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadingRange {
     /// The device.
     pub device: DeviceId,
-    /// The device's boot number; grows with each start of the device.
+    /// The device's boot number, which increases on each restart.
     pub boot: u64,
     /// Sequence number of the first reading.
     pub first: u64,
@@ -193,7 +193,7 @@ canonical!(struct ReadingRange { device, boot, first, last });
 /// A finding of a source, with the sample that gave rise to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Noted {
-    /// From which sample on it is known; 0 for what was known before the pass.
+    /// The sample at which the finding was raised; 0 if it predates the pass.
     pub sample: SampleNo,
     /// The finding.
     pub finding: Finding,
@@ -201,22 +201,22 @@ pub struct Noted {
 
 canonical!(struct Noted { sample, finding });
 
-/// What one source says about one container.
+/// The evidence about one container from one source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Evidence {
-    /// How it was seen.
+    /// The kind of source.
     pub modality: Modality,
-    /// By which readings; none for the manifest.
+    /// The underlying readings; `None` for the manifest.
     pub readings: Option<ReadingRange>,
-    /// SHA-256 of what it was made from: the signed readings as they are kept, or the document.
+    /// SHA-256 of the input: the signed readings as stored, or the document.
     pub digest: Digest,
     /// Name and version of the interpreter, such as `radiation-gross/1`.
     pub interpreter: String,
     /// When the last reading was captured, on the port's clock.
     pub captured_at: Timestamp,
-    /// Quality.
+    /// The source's findings, such as quality problems.
     pub findings: Vec<Noted>,
-    /// Knowledge after each sample that changed it: at least one step, samples strictly ascending.
+    /// The cumulative evidence after each sample that changed it. Not empty, and strictly ascending by sample.
     pub steps: Vec<Step>,
     /// The raw score of a custom sensor kind, if it produced one. The policy calibrates it into a weight, so the steps of
     /// such evidence have zero weights.
@@ -225,7 +225,7 @@ pub struct Evidence {
     pub gases: Vec<GasReading>,
 }
 
-/// Only custom evidence has the bytes of a score, and only a gas analyser's those of gases, so that released encodings stay.
+/// For backward compatibility, `score` is encoded only for custom modalities, and `gases` only for gas analysers.
 impl Canonical for Evidence {
     fn put(&self, out: &mut Vec<u8>) {
         self.modality.put(out);
@@ -284,18 +284,19 @@ impl Canonical for Evidence {
 }
 
 impl Evidence {
-    /// Everything the source knew at the end.
+    /// Returns the final step, which covers all samples.
     pub fn total(&self) -> Option<&Step> {
         self.steps.last()
     }
 
-    /// What the source knew after `sample`: nothing if its first step came later.
+    /// Returns the last step at or before `sample`, if any.
     pub fn at(&self, sample: SampleNo) -> Option<&Step> {
         let count = self.steps.partition_point(|step| step.sample <= sample);
         count.checked_sub(1).and_then(|index| self.steps.get(index))
     }
 
-    /// Refuses what cannot be evidence: no steps, disorder, weights beyond the limit, too much of anything.
+    /// Validates the evidence. Fails on missing or unordered steps, out-of-range weights, exceeded size limits or
+    /// inconsistent fields.
     pub fn check(&self) -> Result<(), InvalidId> {
         const WHAT: &str = "evidence";
         let bad = |why: String| Err(InvalidId::new(WHAT, self.modality.name(), why));

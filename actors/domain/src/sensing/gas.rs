@@ -7,15 +7,15 @@ use crate::base::codec::canonical;
 use crate::base::id::InvalidId;
 use crate::sensing::custom::{CUSTOM_NAME_MAX, CustomName, Score};
 
-/// The most gases of one measurement, and of a policy.
+/// The maximum number of gases per measurement or policy.
 pub const GASES_MAX: usize = 64;
 /// The interpreter named by evidence that holds gas concentrations.
 pub const GAS_INTERPRETER: &str = "gas-concentrations";
-/// One ppm by volume. Concentrations are scores in ppm, so that a policy calibrates them like any other.
+/// One ppm by volume. Concentrations are stored as scores in ppm, so policies calibrate them like any other score.
 pub(crate) const PPM: i64 = 1_000_000;
 /// The concentration of a pure gas.
 pub(crate) const PURE: Score = Score(1_000_000 * PPM);
-/// Richer air is a fire hazard: 23.5 % (29 CFR 1910.146).
+/// Air with more than 23.5 % oxygen is a fire hazard (29 CFR 1910.146).
 const OXYGEN_MAX: Score = Score(235_000 * PPM);
 /// The name for all flammable gases together. Its readings and limit are in percent of the lower explosive limit (%LEL), not ppm.
 pub const FLAMMABILITY: &str = "flammability";
@@ -67,7 +67,7 @@ pub struct Gas(CustomName);
 
 canonical!(newtype Gas);
 
-/// What an instrument reports for one gas, in [its unit](Gas::unit).
+/// An instrument's reading for one gas, in [its unit](Gas::unit).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GasReading {
     /// The gas.
@@ -83,17 +83,17 @@ pub struct GasReading {
 canonical!(struct GasReading { gas, concentration, detection_limit, over_range });
 
 impl Gas {
-    /// Its name in policies, output and logs.
+    /// Returns the name used in policies, output and logs.
     pub fn as_str(&self) -> &str {
         self.0.as_str()
     }
 
-    /// Its molar mass in hundredths of g/mol, if known.
+    /// Returns the molar mass in hundredths of g/mol, if known.
     pub fn molar_mass(self) -> Option<u32> {
         KNOWN.iter().find(|one| one.0 == self.as_str()).map(|one| one.1)
     }
 
-    /// Whether the hazard is too little of it, so that its limit is a minimum.
+    /// Returns whether the gas's limit is a minimum, because a deficiency is hazardous.
     pub fn has_minimum(self) -> bool {
         self.as_str() == "oxygen"
     }
@@ -144,13 +144,13 @@ impl GasReading {
         both.is_some_and(|(value, maximum)| value > maximum || (self.over_range && value == maximum))
     }
 
-    /// The more hazardous of two readings of one gas; if neither detected it, the more sensitive.
+    /// Returns the more hazardous of two readings of the same gas, or the more sensitive if neither detected it.
     #[must_use]
     pub fn worse(self, other: Self) -> Self {
         let sign = if self.gas.has_minimum() { -1 } else { 1 };
         let mut worse = std::cmp::max_by_key(self, other, |one| {
             let value = one.detected().map_or(0, |value| value.0);
-            // Too much oxygen ranks first, because only that is hazardous under every policy.
+            // Excess oxygen ranks highest, because it is the only hazard independent of the policy.
             (
                 one.exceeds_maximum().then_some(value),
                 sign * value,
@@ -164,7 +164,7 @@ impl GasReading {
     /// Validates the readings of one measurement.
     ///
     /// # Errors
-    /// Says which gas is invalid, and why.
+    /// Fails if the number of readings is out of range or a reading is invalid. The message names the invalid gas.
     pub fn check_all(readings: &[Self]) -> Result<(), String> {
         if !(1..=GASES_MAX).contains(&readings.len()) {
             return Err(format!("give 1 to {GASES_MAX} gases"));

@@ -1,4 +1,4 @@
-//! Screening lanes: what they can see, which devices belong to them, which containers they have.
+//! The configuration and state of screening lanes and their devices.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,17 +7,17 @@ use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, EntryNo, InspectionNo, InvalidId, LaneId, NodeId, TerminalId};
 use crate::sensing::evidence::Modality;
 
-/// The most devices one lane may have.
+/// The maximum number of devices per lane.
 pub const DEVICES_MAX: usize = 32;
 
 const CONTROLLER: &str = "controller";
-/// Marks a custom kind, so that a misspelt modality is not taken for one.
+/// Required for custom kinds, so that a misspelt modality is not parsed as a custom kind.
 const CUSTOM: &str = "custom:";
 
-/// What a device is.
+/// The role of a device in a lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DeviceKind {
-    /// Measures.
+    /// A sensor of the given modality.
     Sensor(Modality),
     /// Controls the lane: shows the call-up, reports the truck, moves the barrier.
     Controller,
@@ -26,10 +26,10 @@ pub enum DeviceKind {
 canonical!(enum DeviceKind { 1 => Sensor(modality), 2 => Controller });
 
 impl DeviceKind {
-    /// Every word for it: the controller, then what devices measure, in the order of the modalities.
+    /// The keywords of all built-in kinds: the controller, then the sensors in modality order.
     pub const WORDS: [&'static str; Modality::ALL.len()] = {
         let mut words = [CONTROLLER; Modality::ALL.len()];
-        // The declaration comes first among the modalities, and no device measures it.
+        // Index 0 is the manifest modality, which has no sensor.
         let mut at = 1;
         while at < words.len() {
             words[at] = Modality::ALL[at].as_str();
@@ -38,7 +38,7 @@ impl DeviceKind {
         words
     };
 
-    /// The keyword of a built-in kind, and `custom` for any other. `Display` also writes its name.
+    /// Returns the keyword of a built-in kind, or `custom`. `Display` includes the custom name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Sensor(modality) => modality.as_str(),
@@ -56,7 +56,7 @@ impl fmt::Display for DeviceKind {
     }
 }
 
-/// Reads one of [`DeviceKind::WORDS`], or `custom:NAME`.
+/// Parses one of [`DeviceKind::WORDS`], or `custom:NAME`.
 impl FromStr for DeviceKind {
     type Err = InvalidId;
 
@@ -75,40 +75,41 @@ impl FromStr for DeviceKind {
     }
 }
 
-/// A device as configured.
+/// A device's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceSpec {
-    /// Its id.
+    /// The device id.
     pub id: DeviceId,
-    /// What it is.
+    /// The device's role.
     pub kind: DeviceKind,
-    /// Its Ed25519 public key; readings that it does not verify are refused.
+    /// The device's Ed25519 public key. Readings that fail verification are rejected.
     pub public_key: [u8; 32],
 }
 
 canonical!(struct DeviceSpec { id, kind, public_key });
 
-/// A lane as configured.
+/// A lane's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneSpec {
-    /// Its id.
+    /// The lane id.
     pub id: LaneId,
-    /// Where it is.
+    /// The terminal where the lane is located.
     pub terminal: TerminalId,
-    /// Its devices.
+    /// The lane's devices.
     pub devices: Vec<DeviceSpec>,
-    /// Nodes wired to its hardware, preferred as its home; empty if any will do.
+    /// The nodes wired to the lane's hardware, which placement prefers; empty for no preference.
     pub nodes: Vec<NodeId>,
-    /// How long a pass usually takes, seconds of the port's clock: the scheduler's first guess.
+    /// The scheduler's initial estimate of the pass duration, in seconds of the port's clock.
     pub usual_pass_s: u32,
-    /// Called up by the scheduler. False for a lane that only takes containers that stand before it.
+    /// Whether the scheduler calls containers up to this lane. If false, the lane only claims containers that arrive at
+    /// it.
     pub scheduled: bool,
 }
 
 canonical!(struct LaneSpec { id, terminal, devices, nodes, usual_pass_s, scheduled });
 
 impl LaneSpec {
-    /// Modalities that the lane's sensors cover, each once.
+    /// Returns the distinct modalities of the lane's sensors.
     pub fn modalities(&self) -> Vec<Modality> {
         let mut modalities: Vec<_> = self
             .devices
@@ -128,7 +129,8 @@ impl LaneSpec {
         self.devices.iter().find(|device| device.id == *id)
     }
 
-    /// Whether another definition has the same devices on the same lane, under whatever keys: a pass goes on under it.
+    /// Returns whether a running pass can continue under `other`: the terminal, scheduling mode and devices must match,
+    /// ignoring device keys.
     pub fn measures_as(&self, other: &Self) -> bool {
         let devices = |spec: &Self| -> Vec<(DeviceId, DeviceKind)> {
             let devices = spec.devices.iter();
@@ -137,7 +139,7 @@ impl LaneSpec {
         self.terminal == other.terminal && self.scheduled == other.scheduled && devices(self) == devices(other)
     }
 
-    /// Refuses a lane that contradicts itself.
+    /// Validates the configuration.
     pub fn check(&self) -> Result<(), InvalidId> {
         let bad = |why: &str| Err(InvalidId::new("lane", &self.id.to_string(), why));
         if self.devices.len() > DEVICES_MAX {
@@ -161,23 +163,24 @@ impl LaneSpec {
     }
 }
 
-/// A lane as it stands.
+/// A lane's current state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lane {
-    /// How it is configured.
+    /// The lane's configuration.
     pub spec: LaneSpec,
-    /// Takes containers.
+    /// Whether the lane accepts containers.
     pub open: bool,
-    /// Called up, next to be scanned.
+    /// The container called up to be scanned next.
     pub next: Option<InspectionNo>,
-    /// In a pass.
+    /// The container being scanned.
     pub current: Option<InspectionNo>,
-    /// The log entry of the last change, which call-ups carry; a barrier order carries that of its conclusion.
+    /// The log entry of the lane's last change. Call-ups carry this entry, whereas barrier orders carry the
+    /// conclusion's entry.
     pub entry: EntryNo,
 }
 
 impl Lane {
-    /// Whether it has a container, or one is on its way to it.
+    /// Returns whether a container is in the lane or called up to it.
     pub fn is_busy(&self) -> bool {
         self.next.is_some() || self.current.is_some()
     }

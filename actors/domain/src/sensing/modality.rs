@@ -1,4 +1,4 @@
-//! Modalities: how something is seen. What is merely a fact about one stands here, in one table.
+//! Modalities, the kinds of evidence source. One table defines their tags and names.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use crate::sensing::custom::CustomName;
 
 macro_rules! modalities {
     ($($tag:literal $variant:ident $word:literal $instrument:literal $doc:literal),* $(,)?) => {
-        /// How something is seen.
+        /// A kind of evidence source: a sensor type or the manifest.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Modality {
             $(#[doc = $doc] $variant,)*
@@ -24,17 +24,17 @@ macro_rules! modalities {
             /// All built-in modalities.
             pub const ALL: [Self; [$($tag),*].len()] = [$(Self::$variant),*];
 
-            /// The byte in what is stored, which is also the number in the contract.
+            /// Returns the tag byte of the stored encoding, which is also the enum value in the API.
             pub fn tag(self) -> u8 {
                 match self { $(Self::$variant => $tag,)* Self::Custom(_) => 100 }
             }
 
-            /// The keyword of a built-in modality, and `custom` for any other. [`Self::name`] tells those apart.
+            /// Returns the keyword of a built-in modality, or `custom`. Use [`Self::name`] to distinguish custom kinds.
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $word,)* Self::Custom(_) => "custom" }
             }
 
-            /// What people call a built-in instrument. [`Self::describe`] also names a custom one.
+            /// Returns the display name of a built-in instrument. [`Self::describe`] also handles custom kinds.
             pub fn instrument(self) -> &'static str {
                 match self { $(Self::$variant => $instrument,)* Self::Custom(_) => "a custom sensor" }
             }
@@ -55,7 +55,7 @@ modalities! {
 }
 
 impl Modality {
-    /// Its name in policies, output and logs.
+    /// Returns the name used in policies, output and logs.
     pub fn name(&self) -> &str {
         match self {
             Self::Custom(name) => name.as_str(),
@@ -71,7 +71,7 @@ impl Modality {
         }
     }
 
-    /// The instrument as the subject of a sentence.
+    /// Returns the instrument's name as a noun phrase, for use in sentences.
     pub fn describe(self) -> String {
         match self {
             Self::Custom(name) => format!("the {name} detector"),
@@ -79,19 +79,19 @@ impl Modality {
         }
     }
 
-    /// Whether it is a custom kind named like a built-in modality, which output could not tell apart.
+    /// Returns whether this is a custom kind with a built-in or reserved name, which would be ambiguous in output.
     pub(crate) fn shadows_built_in(self) -> bool {
         let reserved = |name: &str| name.parse::<Self>().is_ok() || ["custom", "controller"].contains(&name);
         self.custom().is_some_and(|name| reserved(name.as_str()))
     }
 
-    /// Devices measure it. The declaration is the one thing that is known without a device.
+    /// Returns whether a device measures this modality, which is true for all but the manifest.
     pub fn is_measured(self) -> bool {
         self != Self::Manifest
     }
 
-    /// Each sample shows another part of the container, so an early stop would leave the rest unseen. Nothing is known
-    /// about how a custom sensor samples, so it always runs to its end.
+    /// Returns whether each sample covers a different part of the container, so that stopping early would leave the
+    /// rest unscanned. Always true for custom sensors, whose sampling is unknown.
     pub fn scans_the_length(self) -> bool {
         matches!(
             self,
@@ -99,7 +99,7 @@ impl Modality {
         )
     }
 
-    /// The first cluster version whose programs know it.
+    /// Returns the first cluster version that supports this modality.
     pub fn since(self) -> Version {
         match self {
             Self::RadiographyAbove => Version::V2,
@@ -115,7 +115,7 @@ impl fmt::Display for Modality {
     }
 }
 
-/// Reads a built-in modality. [`Policy::modality`](crate::policy::Policy::modality) also knows the custom ones.
+/// Parses a built-in modality. [`Policy::modality`](crate::policy::Policy::modality) also resolves custom kinds.
 impl FromStr for Modality {
     type Err = InvalidId;
 

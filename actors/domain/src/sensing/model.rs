@@ -1,4 +1,4 @@
-//! Learned models: data that those who interpret weigh with. The ledger keeps them by digest and does not read them.
+//! Trained models, which interpreters use to compute evidence. The ledger stores them by digest as opaque bytes.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,13 +6,13 @@ use std::sync::Arc;
 use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::id::{Digest, InvalidId};
 
-/// The largest model, bytes. It goes through the log in one command and stays in every replica's memory.
+/// The maximum model size, in bytes. A model is replicated in a single command and held in every replica's memory.
 pub const MODEL_BYTES_MAX: usize = 2 << 20;
-/// The most models that one cluster keeps.
+/// The maximum number of models per cluster.
 pub const MODELS_MAX: usize = 64;
-/// A model's bytes begin with its kind and algorithm, which its name follows.
+/// The byte offset of a model's name, which follows its kind and algorithm.
 const NAME_OFFSET: usize = 8;
-/// Training puts one of these into the name of a model whose data came from the simulator.
+/// Training includes one of these substrings in a model's name if the data came from the simulator.
 const SIMULATED_NAMES: [&str; 3] = [
     " declarations from simulation to simulation,",
     " images of simulated lanes,",
@@ -26,15 +26,15 @@ pub fn is_simulated_name(name: &str) -> bool {
     SIMULATED_NAMES.iter().any(|part| name.contains(part))
 }
 
-/// A learned model. Immutable; known by the SHA-256 of its bytes. Cloning is O(1).
+/// An immutable trained model, identified by the SHA-256 of its bytes. Cloning is O(1).
 #[derive(Clone, PartialEq, Eq)]
 pub struct Model(Arc<[u8]>);
 
 impl Model {
-    /// A model of these bytes.
+    /// Creates a model from its serialised bytes.
     ///
     /// # Errors
-    /// When they are none, or more than [`MODEL_BYTES_MAX`].
+    /// Fails if `bytes` is empty or longer than [`MODEL_BYTES_MAX`].
     pub fn new(bytes: impl Into<Arc<[u8]>>) -> Result<Self, InvalidId> {
         let bytes = bytes.into();
         if bytes.is_empty() || bytes.len() > MODEL_BYTES_MAX {
@@ -45,25 +45,25 @@ impl Model {
         Ok(Self(bytes))
     }
 
-    /// Its bytes.
+    /// Returns the serialised model.
     pub fn bytes(&self) -> &[u8] {
         &self.0
     }
 
-    /// Whether it was trained on simulated data. Only its name is decoded.
+    /// Returns whether the model was trained on simulated data. Decodes only the name.
     pub fn is_simulated(&self) -> bool {
         let mut from = Reader::new(self.0.get(NAME_OFFSET..).unwrap_or_default());
         String::take(&mut from).is_ok_and(|name| is_simulated_name(&name))
     }
 
-    /// What policies name it by.
+    /// Returns the digest by which policies refer to the model.
     pub fn digest(&self) -> Digest {
         Digest::of(&self.0)
     }
 }
 
 impl fmt::Debug for Model {
-    /// Without the bytes, which say nothing to people.
+    /// Prints the digest and size instead of the raw bytes.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Model({}, {} bytes)", self.digest(), self.0.len())
     }
@@ -71,7 +71,7 @@ impl fmt::Debug for Model {
 
 impl Canonical for Model {
     fn put(&self, out: &mut Vec<u8>) {
-        // Never longer than the limit.
+        // The length always fits, because `new` enforces `MODEL_BYTES_MAX`.
         u32::try_from(self.0.len()).unwrap_or(u32::MAX).put(out);
         out.extend_from_slice(&self.0);
     }

@@ -1,7 +1,7 @@
-//! Readings: raw measurements as devices capture them, before anybody interprets them.
+//! Readings: raw device measurements before interpretation.
 //!
-//! Readings are not replicated state; they are kept by digest and become evidence, where floats end. So calibration
-//! coefficients may be floats here.
+//! Readings are stored by digest, outside the replicated state, so they may contain floats such as calibration
+//! coefficients. The evidence derived from them is fixed-point.
 
 mod detector;
 mod image;
@@ -27,14 +27,14 @@ pub use trace::{
 };
 pub use validation::{CAPTURE_OFF_MAX_MS, CaptureTimes, InLane, Sender, Untaken};
 
-/// What is hashed in front of a reading's body before signing, so that a signature means nothing elsewhere.
+/// The domain separation prefix that is hashed before a reading's body for signing.
 pub const SIGNING_CONTEXT: &[u8] = b"portcullis.reading.v1\0";
 
-/// A reading as a device signed it. What one sensor read in one pass is kept together, as the canonical bytes of a list of
-/// these, under the SHA-256 of the bytes, which the evidence names.
+/// A reading with its device's signature. All readings of one sensor in one pass are stored as a canonically encoded
+/// list, keyed by its SHA-256. Evidence refers to that digest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedReading {
-    /// The serialised reading: what is signed.
+    /// The serialised reading.
     pub body: Vec<u8>,
     /// Ed25519 over [`SignedReading::digest`].
     pub signature: Vec<u8>,
@@ -43,7 +43,7 @@ pub struct SignedReading {
 canonical!(struct SignedReading { body, signature });
 
 impl SignedReading {
-    /// SHA-256 of the signing context and the body: what is signed.
+    /// Returns the signed message: the SHA-256 of the signing context and the body.
     pub fn digest(&self) -> Digest {
         let mut bytes = SIGNING_CONTEXT.to_vec();
         bytes.extend_from_slice(&self.body);
@@ -51,48 +51,48 @@ impl SignedReading {
     }
 }
 
-/// A reading, read.
+/// A decoded reading.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Reading {
-    /// Who, when, about what.
+    /// The device, capture time and container.
     pub header: ReadingHeader,
-    /// What was measured.
+    /// The measurement.
     pub content: ReadingContent,
 }
 
-/// What stands in front of every reading's content.
+/// Metadata common to all readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadingHeader {
     /// The device.
     pub device: DeviceId,
-    /// Grows with each start of the device.
+    /// The boot number, which increases on each device restart.
     pub boot: u64,
-    /// Grows by one with each reading since then, from 1.
+    /// The sequence number within this boot, consecutive from 1.
     pub sequence: u64,
-    /// When it was captured, on the port's clock.
+    /// The capture time, on the port's clock.
     pub captured_at: Timestamp,
-    /// The inspection that it is about; none for a background.
+    /// The inspection; `None` for a background measurement.
     pub inspection: Option<InspectionNo>,
-    /// The pass of it; none for a background, and from devices that do not say.
+    /// The pass; `None` for a background measurement, or if the device omits it.
     pub pass: Option<PassNo>,
-    /// The container, as the device was told.
+    /// The container number that was sent to the device.
     pub equipment: Option<EquipmentId>,
-    /// Which sample of the pass, from 1; 0 for backgrounds and documents.
+    /// The sample number within the pass, from 1; 0 for backgrounds and documents.
     pub sample: SampleNo,
 }
 
-/// What was measured.
+/// The measurement in a reading.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ReadingContent {
     /// Counts of a radiation portal with a vehicle in it.
     Radiation(RadiationSample),
-    /// Counts of a radiation portal with nothing in it.
+    /// Counts of an empty radiation portal.
     RadiationBackground(RadiationSample),
     /// A weighing.
     Weighing(Weighing),
-    /// Reading of a container number.
+    /// An OCR result for the container number.
     Recognition(Recognition),
-    /// The samples that follow were read from this document; what was odd about it.
+    /// The document from which the following samples were parsed, with any irregularities.
     SourceDocument(SourceDocument),
     /// Echoes of one excitation of nuclear quadrupole resonance.
     Nqr(NqrWaveform),
@@ -100,7 +100,7 @@ pub enum ReadingContent {
     MagneticProfile(MagneticProfile),
     /// Columns of a transmission image.
     ImageStrip(ImageStrip),
-    /// What a vendor's recognition found in the image.
+    /// The result of a vendor's automatic threat recognition.
     ThreatReport(ThreatReport),
     /// An analysis of a swab.
     IonMobility(IonMobility),
@@ -113,7 +113,7 @@ pub enum ReadingContent {
 }
 
 impl ReadingContent {
-    /// The modality that the content belongs to; none for a document and for custom content, which belong to their device's.
+    /// Returns the content's modality, or `None` for documents and custom content, which use their device's modality.
     pub fn modality(&self) -> Option<Modality> {
         match self {
             Self::Radiation(_) | Self::RadiationBackground(_) => Some(Modality::Radiation),
@@ -127,7 +127,8 @@ impl ReadingContent {
         }
     }
 
-    /// Whether a device of this modality may send it. A document belongs to any, and an image may be taken from the side or from above.
+    /// Returns whether a device of this modality may send the content. Documents are valid for any modality, and images
+    /// for both side and top views.
     pub fn is_of(&self, modality: Modality) -> bool {
         if matches!(self, Self::Score(_) | Self::Opaque(_) | Self::Gases(_)) {
             return modality.custom().is_some();
@@ -139,7 +140,7 @@ impl ReadingContent {
         self.modality().is_none_or(|own| own == kind)
     }
 
-    /// Whether it belongs in front of a pass: a background, a blank, a document.
+    /// Returns whether the content is captured before a pass: a background, a blank swab or a document.
     pub fn precedes_pass(&self) -> bool {
         match self {
             Self::RadiationBackground(_) | Self::SourceDocument(_) => true,
@@ -167,12 +168,12 @@ pub struct ScoreReading {
     pub ability: Ability,
 }
 
-/// Devices and models report floats, which end here.
+/// Conversions between fixed-point scores and the floats that devices and models report.
 impl Score {
     /// Rounds a value to millionths.
     ///
     /// # Errors
-    /// When it is not finite or exceeds [`Self::MAX`].
+    /// Fails if `value` is not finite or its magnitude exceeds [`Self::MAX`].
     pub fn from_f64(value: f64) -> Result<Self, InvalidId> {
         let score = Self((value * 1e6).round() as i64);
         match value.is_finite() && score.is_in_range() {
@@ -191,19 +192,19 @@ impl Score {
     }
 }
 
-/// The interpreter named by evidence that comes from a device's own scores.
+/// The interpreter name for evidence derived from a device's own scores.
 pub const SCORE_INTERPRETER: &str = "highest-score";
 
 /// One time slice of a radiation portal.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RadiationSample {
-    /// Length of the slice, microseconds.
+    /// Duration of the slice, in microseconds.
     pub real_time_us: u64,
-    /// What each detector counted.
+    /// The counts of each detector.
     pub detectors: Vec<DetectorCounts>,
 }
 
-/// What a detector counts.
+/// The type of radiation that a detector counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RadiationKind {
     /// Gamma rays.
@@ -215,15 +216,15 @@ pub enum RadiationKind {
 /// Counts of one detector in one slice.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DetectorCounts {
-    /// Its name.
+    /// The detector's name.
     pub name: String,
-    /// What it counts.
+    /// The type of radiation counted.
     pub kind: RadiationKind,
-    /// Time it was able to count, microseconds.
+    /// Live time, in microseconds.
     pub live_time_us: u64,
     /// Counts in the slice.
     pub counts: u64,
-    /// By energy, where the detector resolves it.
+    /// The energy spectrum, if the detector resolves energy.
     pub spectrum: Option<Spectrum>,
     /// Counts by energy window, lowest first, as plastic portals report them; empty if the detector has none.
     pub windows: Vec<EnergyWindow>,
@@ -234,7 +235,7 @@ pub struct DetectorCounts {
 /// Counts by energy channel.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Spectrum {
-    /// Energy of the lower edge of channel i is the polynomial in i with these coefficients, keV.
+    /// Coefficients of the polynomial that maps a channel index to the energy of its lower edge, in keV.
     pub calibration_kev: Vec<f64>,
     /// Counts of each channel.
     pub counts: Vec<u32>,
@@ -243,51 +244,51 @@ pub struct Spectrum {
 /// One weighing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Weighing {
-    /// Everything on the scale, kilograms.
+    /// Total mass on the scale, in kilograms.
     pub gross_mass_kg: i64,
-    /// Tractor, chassis and fuel, kilograms, if known.
+    /// Mass of tractor, chassis and fuel, in kilograms, if known.
     pub vehicle_mass_kg: Option<i64>,
-    /// The scale's own standard uncertainty, kilograms, if it states one.
+    /// The scale's standard uncertainty, in kilograms, if reported.
     pub sigma_kg: Option<u32>,
-    /// Speed over the scale, millimetres per second; 0 is standing.
+    /// Speed over the scale, in millimetres per second; 0 if stationary.
     pub speed_mm_s: u32,
-    /// Mass by axle, kilograms.
+    /// Mass per axle, in kilograms.
     pub axles_kg: Vec<u32>,
 }
 
-/// What a camera made of the container number, and of the seal on its doors.
+/// A camera's OCR result for the container number and door seal.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Recognition {
-    /// Best first; empty if nothing could be read. Alternatives of one look: at most one of them is right.
+    /// Mutually exclusive candidates for the number, best first; empty if it was unreadable.
     pub candidates: Vec<Candidate>,
-    /// What was seen of the seal; none if the camera does not look at the doors, or could not see them.
+    /// The seal result; `None` if the doors were not in view.
     pub seal: Option<SealReading>,
 }
 
-/// One reading of a number.
+/// One OCR candidate for a number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// As read; `?` for a character that could not be read.
+    /// The recognised text, with `?` for each unreadable character.
     pub text: String,
-    /// How sure, thousandths.
+    /// The confidence, in thousandths.
     pub confidence_permille: u32,
 }
 
-/// What a camera made of the seal on the doors.
+/// A camera's result for the door seal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SealReading {
-    /// In what state it is.
+    /// The seal's condition.
     pub state: SealState,
-    /// Its number, best first; empty if it could not be read.
+    /// Candidates for the seal number, best first; empty if it was unreadable.
     pub candidates: Vec<Candidate>,
 }
 
-/// In what state a seal was seen.
+/// The observed condition of a seal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SealState {
-    /// It is there and closed.
+    /// Present and closed.
     Intact,
-    /// It is there and broken or open.
+    /// Present, but broken or open.
     Broken,
     /// The doors were seen and there is no seal on them.
     Absent,
@@ -300,54 +301,53 @@ pub struct SourceDocument {
     pub digest: Digest,
     /// Its format, such as `n42-2006`.
     pub format: String,
-    /// What was odd about it.
+    /// Irregularities found while parsing.
     pub findings: Vec<Finding>,
 }
 
-/// The most complex samples of one resonance reading, echoes and reference together.
+/// The maximum number of complex samples per NQR reading, including the reference.
 pub const NQR_SAMPLES_MAX: usize = 65_536;
-/// The most field values of one magnetic profile, all sensors together.
+/// The maximum number of field values per magnetic profile, across all sensors.
 pub const MAGNETIC_VALUES_MAX: usize = 65_536;
-/// The most sensors of one magnetic profile.
+/// The maximum number of sensors per magnetic profile.
 pub const MAGNETIC_SENSORS_MAX: usize = 32;
 
-/// What a receiver of nuclear quadrupole resonance took down after one excitation at one carrier: the train of echoes
-/// between the pulses of a spin-locking sequence.
+/// The echo train of a spin-locking pulse sequence, recorded by an NQR receiver after one excitation at one carrier
+/// frequency.
 ///
-/// The receiver mixes with the carrier, so that a line at the carrier stands still. Echo `k` was sampled in the window
-/// after pulse `k`; windows follow each other in `echo_train`, all of the same length. The echo is expected half the
-/// spacing after its pulse.
+/// Samples are mixed down to baseband, so a line at the carrier frequency appears at 0 Hz. Echo `k` is sampled in the
+/// window after pulse `k`, and is expected half the echo spacing after that pulse. All windows have the same length and
+/// are concatenated in `echo_train`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NqrWaveform {
-    /// The carrier, hertz.
+    /// Carrier frequency, in hertz.
     pub carrier_hz: u32,
-    /// Complex samples a second.
+    /// Complex samples per second.
     pub sample_rate_hz: u32,
-    /// What one count is at the input of the receiver, femtovolts.
+    /// Receiver input voltage per count, in femtovolts.
     pub femtovolts_per_count: u32,
     /// Number of echoes.
     pub echoes: u32,
-    /// From one pulse to the next, middle to middle, microseconds.
+    /// Centre-to-centre pulse spacing, in microseconds.
     pub echo_spacing_us: u32,
-    /// From the middle of a pulse to the first sample of its window, microseconds.
+    /// Delay from the centre of a pulse to the first sample of its window, in microseconds.
     pub window_start_us: u32,
-    /// Temperature of the goods, millikelvin, if it was measured.
+    /// Temperature of the goods, in millikelvin, if measured.
     pub goods_temperature_mk: Option<u32>,
     /// Quality factor of the coil around these goods.
     pub quality_factor: u32,
     /// Quality factor of the empty coil.
     pub quality_factor_empty: u32,
-    /// Calibration: amplitude of the first echo at the input of the receiver for one mole of nuclei of one site, at the
-    /// place where the empty coil sees worst, picovolts.
+    /// Calibration: the first echo's amplitude at the receiver input, in picovolts, for one mole of nuclei of one site
+    /// at the empty coil's least sensitive position.
     pub picovolts_per_mole: u32,
-    /// The echoes, one window after the other.
+    /// The concatenated echo windows.
     pub echo_train: Vec<Iq>,
-    /// What the receiver took down before the first pulse, at the same rate: noise and interference, no signal. May be
-    /// empty.
+    /// Noise and interference recorded before the first pulse, at the same sample rate. May be empty.
     pub reference: Vec<Iq>,
 }
 
-/// One complex sample: in phase and in quadrature with the carrier, counts.
+/// One complex (I/Q) sample relative to the carrier, in counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Iq {
     /// In phase.
@@ -358,15 +358,15 @@ pub struct Iq {
 
 /// The magnetic field at an array of total-field magnetometers beside the lane while a container passed.
 ///
-/// Coordinates are those of the lane: x along it in the direction of travel, y to the left of its middle, z up from the
-/// road; millimetres.
+/// Lane coordinates are in millimetres: x in the direction of travel, y to the left of the centre line, z up from the
+/// road.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct MagneticProfile {
-    /// The field of the Earth here, by axis, picotesla. The sensors measure what is added along it.
+    /// The local geomagnetic field vector, in picotesla. The sensors measure the anomaly's component along it.
     pub earth_pt: [i32; 3],
-    /// Length of the container, millimetres.
+    /// Length of the container, in millimetres.
     pub box_length_mm: u32,
-    /// x of the container's front end at each sample, millimetres, never going back.
+    /// The x position of the container's front at each sample, in millimetres. Non-decreasing.
     pub positions_mm: Vec<i32>,
     /// The sensors.
     pub sensors: Vec<MagneticSensor>,
@@ -375,15 +375,15 @@ pub struct MagneticProfile {
 /// One magnetometer of an array.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MagneticSensor {
-    /// Along the lane, millimetres.
+    /// Position along the lane, in millimetres.
     pub x_mm: i32,
-    /// Across it, millimetres.
+    /// Position across the lane, in millimetres.
     pub y_mm: i32,
-    /// Above the road, millimetres.
+    /// Height above the road, in millimetres.
     pub z_mm: i32,
-    /// Its own noise in one sample, root mean square, picotesla.
+    /// RMS sensor noise per sample, in picotesla.
     pub noise_pt: u32,
-    /// Magnitude of the field at each sample, picotesla.
+    /// Magnitude of the field at each sample, in picotesla.
     pub field_pt: Vec<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! Scans as records of their own: what an installed scanner, or a lane's repeat pass, reports about one container.
+//! Standalone scan records, produced by an installed scanner or by a repeat pass through a lane.
 
 use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
@@ -6,27 +6,27 @@ use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::{Evidence, Modality};
 
-/// The most files of one record.
+/// The maximum number of files per record.
 pub const FILES_MAX: usize = 64;
-/// The most containers of one record.
+/// The maximum number of containers per record.
 pub const CONTAINERS_MAX: usize = 8;
-/// The most findings about one record.
+/// The maximum number of findings per record.
 pub const FINDINGS_MAX: usize = 32;
-/// The most plates and staff names of one record.
+/// The maximum number of licence plates and staff names per record.
 pub const NAMES_MAX: usize = 32;
-/// Two fingerprints that differ in at most this many bits are of one image. `docs/adr/scans.md` has the measurement.
+/// Fingerprints within this Hamming distance count as the same image. See `docs/adr/scans.md` for the measurement.
 const COPY_BITS_MAX: u32 = 128;
 
-/// An installed scanner or portal, which delivers records and takes no orders.
+/// The configuration of an installed scanner or portal, which delivers records but accepts no commands.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScannerSpec {
-    /// Its name.
+    /// The scanner's name.
     pub id: DeviceId,
-    /// Where an unannounced container that it scans is taken to be.
+    /// The terminal assigned to unannounced containers scanned here.
     pub terminal: TerminalId,
     /// The Ed25519 key of its gateway. Without one, the caller's role is the only check.
     pub public_key: Option<[u8; 32]>,
-    /// It counts as down after this long without a scan, in milliseconds; 0 for never.
+    /// The idle time after which the scanner is considered down, in milliseconds; 0 disables the check.
     pub quiet_ms: u64,
 }
 
@@ -35,7 +35,8 @@ canonical!(struct ScannerSpec { id, terminal, public_key, quiet_ms });
 /// How a scanner's capture times relate to those of the other devices of its lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PassTiming {
-    /// How much later than the lane's other devices it usually records the same truck, in milliseconds; negative if earlier.
+    /// The scanner's typical delay relative to the lane's other devices for the same truck, in milliseconds; negative
+    /// if earlier.
     pub offset_ms: i64,
     /// A record without a number may belong to any container that passed within this time before or after it, in milliseconds.
     pub window_ms: u64,
@@ -44,17 +45,17 @@ pub struct PassTiming {
 canonical!(struct PassTiming { offset_ms, window_ms });
 
 impl PassTiming {
-    /// The limit of both values. A larger difference is a wrong clock or time zone.
+    /// The maximum offset and window. A larger difference indicates a wrong clock or time zone.
     pub const MAX_MS: u64 = 30 * 60 * 1000;
 
-    /// A capture time of this scanner, as the lane's other devices would have it.
+    /// Subtracts the offset from a capture time, to align it with the lane's other devices.
     pub fn lane_time(self, captured_at: Timestamp) -> Timestamp {
         Timestamp(captured_at.0.saturating_add_signed(self.offset_ms.saturating_neg()))
     }
 }
 
 impl Default for PassTiming {
-    /// The window allows for clocks that differ by 15 s, and for a pass of 15 s that one device dates by its start and another by its end.
+    /// The window allows for 15 s of clock skew, plus a 15 s pass that devices may timestamp at either end.
     fn default() -> Self {
         Self {
             offset_ms: 0,
@@ -71,8 +72,8 @@ pub const SCANNER_SENSORS: [Modality; 4] = [
     Modality::Ocr,
 ];
 
-/// The device name under which the readings and the drift chart of a scanner's sensor are kept. Readings are looked up by device, so a
-/// scanner's other sensors need names of their own.
+/// Returns the device id that keys the readings and drift chart of one of a scanner's sensors. Readings are looked up
+/// by device, so each sensor needs a distinct id.
 pub fn sensor_device(scanner: &DeviceId, sensor: Modality) -> DeviceId {
     let suffix = match sensor {
         Modality::Radiation => "portal",
@@ -83,12 +84,12 @@ pub fn sensor_device(scanner: &DeviceId, sensor: Modality) -> DeviceId {
     DeviceId::new(format!("{scanner}/{suffix}")).unwrap_or_else(|_| scanner.clone())
 }
 
-/// Who made a scan, and who vouches for it.
+/// The source of a scan and how it was authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
     /// An installed scanner. The device itself signs nothing. From cluster version 6, the ledger records it as [`Self::LaneScanner`].
     Scanner {
-        /// Its name.
+        /// The scanner's name.
         id: DeviceId,
         /// Its gateway signed the record.
         signed: bool,
@@ -109,7 +110,7 @@ pub enum Origin {
 canonical!(enum Origin { 1 => Scanner { id, signed }, 2 => Lane(lane), 3 => LaneScanner { id, signed, lane } });
 
 impl Origin {
-    /// The installed scanner, unless it is a lane.
+    /// Returns the installed scanner, or `None` for a lane's repeat pass.
     pub fn scanner(&self) -> Option<&DeviceId> {
         match self {
             Self::Scanner { id, .. } | Self::LaneScanner { id, .. } => Some(id),
@@ -134,10 +135,10 @@ impl Origin {
     }
 }
 
-/// What a file of a record holds.
+/// The content type of a file in a scan record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FileKind {
-    /// An X-ray image from the side; that of the high energy, if there are two.
+    /// A side-view X-ray image; the high-energy image of a dual-energy scan.
     Image,
     /// The same view at the low energy.
     LowEnergyImage,
@@ -145,7 +146,7 @@ pub enum FileKind {
     Portal,
     /// An N42 record of the empty portal.
     Background,
-    /// A vendor's own format, which is kept unread.
+    /// A proprietary format, stored without parsing.
     Raw,
     /// A camera photo.
     Photo,
@@ -163,12 +164,12 @@ canonical!(enum FileKind {
 });
 
 impl FileKind {
-    /// Whether it is kept in the personal data store, and not among the raw readings.
+    /// Returns whether such files go to the personal data store instead of the raw readings.
     pub fn is_personal(self) -> bool {
         matches!(self, Self::Photo | Self::Record)
     }
 
-    /// Whether the interpreters read it.
+    /// Returns whether interpreters process such files.
     pub fn is_interpreted(self) -> bool {
         !self.is_personal() && self != Self::Raw
     }
@@ -177,20 +178,20 @@ impl FileKind {
 /// An original file. Its name is in the scan's personal record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ScanFile {
-    /// What it holds.
+    /// The content type.
     pub kind: FileKind,
     /// Its length in bytes.
     pub size: u64,
-    /// Its raw readings or its personal record; none if it stayed at the scanner.
+    /// The digest of the stored readings or personal record; `None` if the file was not transferred.
     pub stored: Option<Digest>,
 }
 
 canonical!(struct ScanFile { kind, size, stored });
 
-/// How the containers of a record lie in its image.
+/// The order of a record's containers in its image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Order {
-    /// Each container answers for every part.
+    /// The order is unknown, so every part of the image is attributed to every container.
     #[default]
     Unknown,
     /// The first is on the left.
@@ -201,18 +202,18 @@ pub enum Order {
 
 canonical!(enum Order { 1 => Unknown, 2 => LeftToRight, 3 => RightToLeft });
 
-/// What an image file does not say about itself.
+/// Acquisition parameters that are not stored in the image file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Setup {
     /// The order of the containers.
     pub order: Order,
-    /// The distance of two columns, in micrometres.
+    /// The column pitch, in micrometres.
     pub column_um: Option<u32>,
-    /// The distance of two rows, in micrometres.
+    /// The row pitch, in micrometres.
     pub row_um: Option<u32>,
-    /// The endpoint of the beam, or of the high one, in keV.
+    /// The beam's endpoint energy (the higher one if there are two), in keV.
     pub endpoint_kev: Option<u32>,
-    /// The endpoint of the low beam, in keV, if the scanner has two.
+    /// The lower endpoint energy of a dual-energy scanner, in keV.
     pub low_endpoint_kev: Option<u32>,
 }
 
@@ -225,7 +226,7 @@ pub struct Fingerprint(pub [u8; 64]);
 canonical!(newtype Fingerprint);
 
 impl Fingerprint {
-    /// The Hamming distance, of 512 bits.
+    /// Returns the Hamming distance, from 0 to 512.
     pub fn distance(&self, other: &Self) -> u32 {
         let words =
             |bytes: &[u8; 64]| -> [u64; 8] { std::array::from_fn(|at| u64::from_le_bytes(bytes.as_chunks().0[at])) };
@@ -233,7 +234,7 @@ impl Fingerprint {
         pairs.map(|(one, other)| (one ^ other).count_ones()).sum()
     }
 
-    /// That of the mirror image. Each row has 32 bits, and mirroring reverses their order and their signs.
+    /// Returns the fingerprint of the mirror image. Mirroring reverses and inverts each 32-bit row.
     fn mirrored(mut self) -> Self {
         for row in self.0.as_chunks_mut().0 {
             *row = (!u32::from_le_bytes(*row).reverse_bits()).to_le_bytes();
@@ -241,24 +242,25 @@ impl Fingerprint {
         self
     }
 
-    /// Whether both are of one image, which may be mirrored.
+    /// Returns whether both fingerprints identify the same image, possibly mirrored.
     pub fn matches(&self, other: &Self) -> bool {
         self.distance(other).min(self.distance(&other.mirrored())) <= COPY_BITS_MAX
     }
 }
 
-/// One container's part in a scan.
+/// A scan record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
     /// The same for every container and revision of one record.
     pub id: Digest,
     /// Changes when the scanner rewrites the record.
     pub revision: Digest,
-    /// Who made it.
+    /// The scanner or lane that made the scan.
     pub origin: Origin,
-    /// The only terminal that its sender serves; none for the whole port. From cluster version 6, a live pass has that of its lane.
+    /// The terminal to which the sender is restricted; `None` for the whole port. From cluster version 6, a live pass
+    /// sets this to its lane's terminal.
     pub limited_to: Option<TerminalId>,
-    /// When, by the scanner's clock.
+    /// The capture time, on the scanner's clock.
     pub captured_at: Timestamp,
     /// The number as the scanner read it, or a [`placeholder`].
     pub named: EquipmentId,
@@ -266,17 +268,17 @@ pub struct Scan {
     pub position: u8,
     /// How many containers share the scan.
     pub containers: u8,
-    /// How to read the image.
+    /// The image's acquisition parameters.
     pub setup: Setup,
-    /// That of the whole image, if there is one.
+    /// The fingerprint of the whole image, if there is an image.
     pub fingerprint: Option<Fingerprint>,
-    /// The originals.
+    /// The original files.
     pub files: Vec<ScanFile>,
     /// The commitment to the record as it was submitted, with its signature.
     pub record: Option<Digest>,
     /// Commitments to its plates and staff names.
     pub names: Vec<Digest>,
-    /// About the record, such as what the vendor's algorithms report.
+    /// Findings about the record, such as results of the vendor's algorithms.
     pub findings: Vec<Finding>,
 }
 
@@ -286,20 +288,20 @@ canonical!(struct Scan {
 });
 
 impl Scan {
-    /// Its originals among the raw readings.
+    /// Returns the digests of the files stored as raw readings.
     pub fn readings(&self) -> impl Iterator<Item = Digest> {
         let files = self.files.iter().filter(|file| !file.kind.is_personal());
         files.filter_map(|file| file.stored)
     }
 
-    /// Its records in the personal data store.
+    /// Returns the digests of the scan's records in the personal data store.
     pub fn personal(&self) -> impl Iterator<Item = Digest> {
         let files = self.files.iter().filter(|file| file.kind.is_personal());
         let files = files.filter_map(|file| file.stored);
         self.record.into_iter().chain(self.names.iter().copied()).chain(files)
     }
 
-    /// Whether programs before 0.6.0 could not decode it.
+    /// Returns whether binaries older than 0.6.0 would fail to decode this scan.
     pub(crate) fn needs_version_6(&self) -> bool {
         matches!(self.origin, Origin::LaneScanner { .. })
             || self.has_file(FileKind::Weighing)
@@ -309,12 +311,12 @@ impl Scan {
             || self.has_finding(FindingCode::NumberMentioned)
     }
 
-    /// False only for a live repeat pass from before cluster version 6, which could revoke a release but not earn one.
+    /// False only for a live repeat pass from before cluster version 6, which could revoke a release but not grant one.
     pub(crate) fn can_satisfy_selection(&self) -> bool {
         self.origin.scanner().is_some() || self.limited_to.is_some()
     }
 
-    /// The files, without the digests that differ between the copies of two visits.
+    /// Returns the files with their raw-reading digests zeroed, because each visit's copy has a different digest.
     pub(crate) fn files_without_copies(&self) -> impl Iterator<Item = ScanFile> {
         self.files.iter().map(|file| ScanFile {
             stored: file.stored.map(|digest| {
@@ -328,25 +330,26 @@ impl Scan {
         })
     }
 
-    /// Whether both have one image, or copies of it.
+    /// Returns whether both scans have matching image fingerprints.
     pub(crate) fn has_image_of(&self, other: &Self) -> bool {
         self.fingerprint
             .zip(other.fingerprint)
             .is_some_and(|(own, other)| own.matches(&other))
     }
 
-    /// Whether it is a notice: it only stands for a portal alarm or scan without a valid number, which another inspection has with its
-    /// files. Its `revision` is then the id of that record.
+    /// Returns whether this is a notice: a reference to a portal alarm or scan without a valid container number. The
+    /// original record and its files belong to another inspection, and `revision` holds its id.
     pub fn is_nearby_alarm(&self) -> bool {
         self.has_finding(FindingCode::AlarmNearby) || self.is_candidate_notice()
     }
 
-    /// Whether it is a notice that was matched by number, not by time.
+    /// Returns whether this is a notice that was matched by number rather than by time.
     pub(crate) fn is_candidate_notice(&self) -> bool {
         self.has_finding(FindingCode::ScanUnassigned)
     }
 
-    /// Whether its record names an X-ray image that was not delivered. Always false for a scan from before cluster version 6.
+    /// Returns whether the record lists an X-ray image that was not delivered. Always false for scans from before
+    /// cluster version 6.
     pub(crate) fn lacks_view(&self) -> bool {
         self.origin.lane().is_some()
             && self
@@ -355,13 +358,13 @@ impl Scan {
                 .any(|file| file.kind == FileKind::Image && file.stored.is_none())
     }
 
-    /// The person who uploaded it; none if a gateway or lane delivered it.
+    /// Returns the person who uploaded the scan, or `None` if a gateway or lane delivered it.
     pub fn uploader(&self) -> Option<&str> {
         let mark = self.findings.iter().find(|one| one.code == FindingCode::ScanUploaded)?;
         Some(&mark.detail)
     }
 
-    /// Marks it as uploaded. The mark is the first finding, so that the limit never cuts it.
+    /// Marks the scan as uploaded by `name`. The finding is inserted first, so truncation never drops it.
     pub fn set_uploader(&mut self, name: &str) {
         self.findings.retain(|one| one.code != FindingCode::ScanUploaded);
         self.findings
@@ -377,7 +380,7 @@ impl Scan {
         self.findings.iter().any(|one| one.code == code)
     }
 
-    /// The numbers in the free text or the path of its record.
+    /// Returns the container numbers found in the record's free text or path.
     pub(crate) fn mentioned(&self) -> impl Iterator<Item = EquipmentId> {
         let mentions = self
             .findings
@@ -386,8 +389,8 @@ impl Scan {
         mentions.filter_map(|one| EquipmentId::new(&one.detail).ok())
     }
 
-    /// The least edit distance of a number from the one that was read and those that are mentioned. A mention with a correct check
-    /// digit stands only for itself.
+    /// Returns the smallest edit distance from `other` to the scanned number or any mentioned number. A mention with a
+    /// valid check digit counts only as an exact match.
     pub(crate) fn distance_to(&self, other: &EquipmentId) -> usize {
         self.mentioned()
             .filter(|number| number == other || !number.findings().is_empty())
@@ -395,7 +398,7 @@ impl Scan {
             .fold(differences(&self.named, other), usize::min)
     }
 
-    /// Whether it had no container number, and its lane joined it to a container by time and order.
+    /// Returns whether the record had no container number and was matched to a container by time and order on its lane.
     pub fn is_joined(&self) -> bool {
         self.origin.lane().is_some() && self.named == joined_name(self.id, self.position)
     }
@@ -404,16 +407,16 @@ impl Scan {
         self.files.iter().any(|file| file.kind == kind)
     }
 
-    /// Why its record or a file could not be read.
+    /// Returns the finding that explains why the record or a file was unreadable, if any.
     pub fn unreadable(&self) -> Option<&Finding> {
         self.findings.iter().find(|one| one.code == FindingCode::ScanUnreadable)
     }
 }
 
-/// What the interpreters make of a scan.
+/// The interpreters' output for a scan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Analysis {
-    /// One piece for each sensor and external algorithm; none if nothing could be read.
+    /// One item per sensor and external algorithm; empty if nothing was readable.
     pub evidence: Vec<Evidence>,
     /// The digest of the declarations that the readings were compared with.
     pub manifest: Digest,
@@ -421,25 +424,27 @@ pub struct Analysis {
 
 canonical!(struct Analysis { evidence, manifest });
 
-/// The number under which a container is kept that the scanner did not identify.
+/// Returns a placeholder number for a container that the scanner did not identify.
 pub fn placeholder(scan: Digest, position: u8) -> EquipmentId {
     let text = format!("NOID{:.12}{:X}", scan.to_string(), position & 0xf);
     EquipmentId::new(&text).expect("17 letters and digits")
 }
 
-/// The [`Scan::named`] of a joined record: a placeholder beyond the positions that a submitted record can have.
+/// Returns the [`Scan::named`] value of a joined record: a placeholder whose position is out of range for submitted
+/// records.
 pub(crate) fn joined_name(scan: Digest, position: u8) -> EquipmentId {
     placeholder(scan, position.wrapping_add(CONTAINERS_MAX as u8))
 }
 
-/// Whether a text has the shape of a container number. One with a wrong check digit may be real, and be announced later.
+/// Returns whether `text` has the shape of a container number. Ignores the check digit, because a number with a wrong
+/// one may be real and announced later.
 pub(crate) fn is_number(text: &EquipmentId) -> bool {
     text.findings()
         .iter()
         .all(|flaw| flaw.code != FindingCode::EquipmentIdShape)
 }
 
-/// The edit distance of two numbers.
+/// Returns the Levenshtein distance between two container numbers.
 pub(crate) fn differences(one: &EquipmentId, other: &EquipmentId) -> usize {
     let other = other.as_str().as_bytes();
     let mut row: Vec<usize> = (0..=other.len()).collect();

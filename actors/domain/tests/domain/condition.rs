@@ -1,4 +1,4 @@
-//! Alarms about what is in no command.
+//! Alarms for conditions detected by polling, such as clock skew, low disk space and lanes that are not running.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ fn what_lasts_raises_an_alarm_once_and_what_is_over_clears_it() {
     assert_eq!(
         changes(&driver.ledger, &BTreeMap::new(), &causes_now),
         [],
-        "it may pass"
+        "a single observation must not raise an alarm"
     );
     let raised = changes(&driver.ledger, &causes_now, &causes_now);
     assert_eq!(raised.len(), 3);
@@ -36,6 +36,6 @@ fn what_lasts_raises_an_alarm_once_and_what_is_over_clears_it() {
 
     let well = causes(&driver.ledger, |_| Condition::default());
     assert_eq!(well.keys().collect::<Vec<_>>(), [&AlarmKey::Lane(LaneId(1))]);
-    assert_eq!(changes(&driver.ledger, &causes_now, &well), [], "it may come back");
+    assert_eq!(changes(&driver.ledger, &causes_now, &well), [], "a single observation must not clear an alarm");
     assert_eq!(changes(&driver.ledger, &well, &well).len(), 2);
 }

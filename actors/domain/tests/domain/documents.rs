@@ -1,4 +1,4 @@
-//! Documents: how plans and manifests combine, replacements and cancellations, and repetitions.
+//! Tests how plans and manifests are merged, replaced, cancelled and deduplicated.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
@@ -106,7 +106,7 @@ pub(crate) fn gate_out(port: &mut Port, empty: bool) -> Done {
     )
 }
 
-/// Releases the planned container. Where there is a gate, that takes its manifest too.
+/// Releases a container announced by a plan. Cluster versions with a release gate also require a manifest.
 fn release_planned(port: &mut Port) {
     if port.ledger.holds(Rule::ReleasesAreGated) {
         assert_eq!(port.settle(BOX), Stage::Profiled);
@@ -115,7 +115,7 @@ fn release_planned(port: &mut Port) {
     assert_eq!(port.settle(BOX), Stage::Released);
 }
 
-/// The commodity codes and the tonnes of everything that is declared.
+/// Returns the declared commodity codes and the total mass in tonnes.
 fn load(port: &Port) -> (Vec<String>, u64) {
     let manifest = port.case(BOX).manifest.clone();
     let codes = manifest.goods.iter().map(|item| item.commodity_code.to_string());
@@ -155,7 +155,7 @@ fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it(version: Ver
     cancel(&mut port, "P1").unwrap();
     let logged = Vec::from_iter(port.leaves[entries..].iter().map(|leaf| leaf.event.kind()));
     match port.ledger.holds(Rule::ReportsAreReconciled) {
-        // The new mass is noted, the plan is kept as a report, and its cancellation is noted.
+        // The three events record the new mass, the plan (as a report) and its cancellation.
         true => assert_eq!(logged, ["announced_again", "reported", "announced_again"]),
         false => assert_eq!(logged, [""; 0]),
     }
@@ -449,7 +449,7 @@ fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version
                 }
             }
         }
-        // A selection that has waited for goods inherits the draw and the examination too.
+        // A selection deferred until goods are declared also inherits the draw and the examination.
         declare(&mut port, cuscar("M9", "0901", 5), Revision::Original).unwrap();
         port.settle(BOX);
         let targeting = port.case(BOX).targeting.clone();

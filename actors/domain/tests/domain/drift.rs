@@ -1,4 +1,4 @@
-//! A port whose policy watches for drift: what the ledger notices, what follows from it, and what takes it back.
+//! Drift detection in the ledger: raising alarms, their effect on verdicts, and resetting charts.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::codec::{from_bytes, to_bytes};
@@ -19,7 +19,7 @@ use portcullis_domain::version::Version;
 use portcullis_driver::{LedgerDriver, build, from_v1};
 
 const LANES: [LaneId; 2] = [LaneId(1), LaneId(2)];
-/// What the portals say of a container while all is well, milli-decibans for nuclear material.
+/// A healthy portal's mean nuclear weight, in milli-decibans.
 const USUAL: i32 = -3_000;
 
 fn chart(lane: LaneId) -> ChartKey {
@@ -62,7 +62,7 @@ fn lane_spec(id: LaneId) -> LaneSpec {
 
 struct Port {
     driver: LedgerDriver,
-    /// The weight of every manifest, for narcotics.
+    /// The narcotics weight given to every manifest.
     declared: i32,
 }
 
@@ -108,7 +108,7 @@ impl Port {
         self.driver.actor(ActorKey::Fusion(shard_of(inspection)), body)
     }
 
-    /// A container comes, is judged and leaves. Returns the verdict on it.
+    /// Runs a full visit, from announcement to departure, and returns the verdict.
     fn visit(&mut self, lane: LaneId, weight: i32) -> Verdict {
         let inspection = self.scan(lane, weight);
         let verdict = self.verdict(inspection);
@@ -128,7 +128,7 @@ impl Port {
         verdict
     }
 
-    /// Visits by weights that swing around a mean, until a chart alarms; how many that took.
+    /// Runs visits with weights that vary around `mean` until a chart alarms, and returns the number of visits.
     fn until_alarm(&mut self, lane: LaneId, mean: i32, most: u64) -> Option<u64> {
         let before = self.driver.ledger.charts().adrift().len();
         (1..=most).find(|number| {
@@ -157,7 +157,8 @@ fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_re
     assert_eq!(port.until_alarm(LANES[0], USUAL, 2_000), None);
     assert_eq!(port.visit(LANES[0], USUAL).tier, Tier::Release);
 
-    // Two deviations: 0.25 x 2 - 0.03125 nats a container, so 14 nats in 30.
+    // A shift of two standard deviations adds 0.25 x 2 - 0.03125 nats per container, reaching the 14-nat limit in 30
+    // containers.
     let after = port.until_alarm(LANES[0], USUAL - 2_000, 60).unwrap();
     assert!((25..40).contains(&after), "{after}");
     let adrift = port.driver.ledger.charts().standing(&chart(LANES[0])).unwrap().clone();
@@ -167,7 +168,7 @@ fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_re
         (2_001 + after, Some(Modality::Radiation))
     );
 
-    // The log says so right after the conclusion that raised it, under its number.
+    // The alarm is logged directly after the conclusion that raised it, with the same command number.
     let at = port
         .driver
         .leaves
@@ -191,7 +192,7 @@ fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_re
         other => panic!("{other:?}"),
     }
 
-    // What rests on it is reviewed, what another device saw is not.
+    // Only containers measured by the drifting device are reviewed.
     let reviewed = port.visit(LANES[0], USUAL);
     let expected = Reason::Drifting {
         chart: chart(LANES[0]),
@@ -199,7 +200,7 @@ fn a_steady_device_never_alarms_and_one_that_shifts_sends_what_rests_on_it_to_re
     };
     assert_eq!((reviewed.tier, reviewed.reasons), (Tier::Review, vec![expected]));
     assert_eq!(port.visit(LANES[1], USUAL).tier, Tier::Release);
-    // The reviews that drift causes are no reason to find that more containers are held.
+    // Reviews caused by drift must not trigger the hold-rate alarm.
     assert_eq!(port.until_alarm(LANES[0], USUAL, 500), None);
 }
 
@@ -217,7 +218,7 @@ fn a_chart_is_reset_by_somebody_with_a_name_and_a_reason(version: Version) {
     assert_eq!(
         port.driver.ledger.log().size(),
         before,
-        "a silent chart keeps what it has seen"
+        "resetting a chart without an alarm is a no-op"
     );
 
     port.until_alarm(LANES[0], USUAL + 2_000, 60).unwrap();
@@ -258,7 +259,7 @@ fn a_verdict_from_before_an_alarm_is_refused_and_judged_again(version: Version) 
     let waiting = port.scan(LANES[0], USUAL);
     let verdict = port.verdict(waiting);
     assert_eq!(verdict.tier, Tier::Release);
-    // The other lane brings about an alarm of the whole port meanwhile.
+    // Meanwhile, traffic on the other lane triggers a port-wide alarm.
     port.declared = 2_000;
     port.until_alarm(LANES[1], USUAL, 60).unwrap();
     assert_eq!(port.driver.ledger.charts().adrift(), [ChartKey::Declarations]);
@@ -266,7 +267,7 @@ fn a_verdict_from_before_an_alarm_is_refused_and_judged_again(version: Version) 
     assert_eq!(refused.reason, RefusalReason::DriftChanged);
     let verdict = port.verdict(waiting);
     assert_eq!(verdict.tier, Tier::Review);
-    // And the other way round.
+    // Clearing the alarm also invalidates a pending verdict.
     port.reset(ChartKey::Declarations, "a new trade lane").unwrap();
     let refused = port.conclude(waiting, verdict).unwrap_err();
     assert_eq!(refused.reason, RefusalReason::DriftChanged);
@@ -299,14 +300,14 @@ fn replicas_snapshots_and_auditors_have_the_same_charts(version: Version) {
     for leaf in port.driver.leaves.clone() {
         match &leaf.event {
             Event::DriftAlarmed { alarm } => {
-                assert_eq!(due.remove(0), *alarm, "an auditor knows which alarms must follow")
+                assert_eq!(due.remove(0), *alarm, "replay must predict each logged alarm")
             }
-            _ => assert_eq!(due, [], "and that none is left out"),
+            _ => assert_eq!(due, [], "every predicted alarm must be logged"),
         }
         due.extend(auditor.replay(leaf));
     }
     assert_eq!((auditor.charts(), auditor.log()), (&charts, port.driver.ledger.log()));
-    // Both go on alike.
+    // The restored ledger continues to detect drift.
     std::mem::swap(&mut restored, &mut port.driver.ledger);
     port.until_alarm(LANES[1], USUAL + 2_000, 60).unwrap();
     assert_eq!(port.driver.ledger.charts().adrift().len(), 2);

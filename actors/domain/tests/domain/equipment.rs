@@ -1,4 +1,4 @@
-//! Container numbers against a public list of real and made ones.
+//! Checks container number validation against public ISO 6346 test vectors, both real and synthetic.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
 use proptest::prelude::*;
 
-/// The list, if the folder of public test data is there.
+/// Loads the test vectors, or returns `None` if the public test data is unavailable.
 fn vectors() -> Option<String> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let path = folder.map(|folder| folder.join("refs/iso6346-vectors.csv"));
@@ -29,13 +29,13 @@ fn every_number_of_the_public_list_is_judged_as_listed() {
     let mut count = 0;
     for line in lines {
         let [id, remainder, digit, check_ok, category_ok, _note] = line.splitn(6, ',').collect::<Vec<_>>()[..] else {
-            panic!("{line:?} has not six columns");
+            panic!("{line:?} does not have six columns");
         };
         let digit: u8 = digit.parse().unwrap();
         assert_eq!(remainder.parse::<u8>().unwrap() % 10, digit, "{id}");
         let equipment = EquipmentId::new(id).unwrap();
         let Iso6346::Number { expected, found, .. } = Iso6346::of(equipment.as_str()) else {
-            panic!("{id} has the shape of a container number");
+            panic!("{id} should parse as a container number");
         };
         assert_eq!(expected, digit, "{id}");
         assert_eq!(found == Some(expected), check_ok == "1", "{id}");

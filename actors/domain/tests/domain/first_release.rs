@@ -1,8 +1,8 @@
-//! At cluster version 1 the ledger does what the first release did, to the byte: upgrades rest on it, because until one is finished
-//! both programs apply the same commands, and a node that starts applies old ones again.
+//! At cluster version 1, the ledger must match the first release byte for byte. Upgrades depend on this: old and new
+//! binaries apply the same commands during a rolling upgrade, and a restarting node replays old commands.
 //!
-//! `tests/golden/first_release.commands` holds a history of commands as that program read them from its Raft log, each behind its
-//! length; `first_release.results` says what came of them there. Neither is ever made again.
+//! `tests/golden/first_release.commands` holds length-prefixed commands from the first release's Raft log, and
+//! `first_release.results` holds the results that release produced. Never regenerate either file.
 
 use portcullis_domain::codec::{Canonical, Reader, from_bytes, to_bytes};
 use portcullis_domain::command::{Command, CommandBody, ExternalBody};
@@ -19,7 +19,7 @@ fn commands() -> Vec<Command> {
     while reader.remaining() > 0 {
         let length = u32::take(&mut reader).expect("a length") as usize;
         let bytes = reader.take(length, "command").expect("a command");
-        commands.push(from_bytes(bytes).expect("what the first release wrote can be read"));
+        commands.push(from_bytes(bytes).expect("first-release commands should decode"));
     }
     commands
 }
@@ -44,11 +44,11 @@ fn every_command_of_the_first_release_has_the_outcome_and_the_leaves_that_it_had
         assert_eq!(
             Some(&digest[..8]),
             results.next(),
-            "command {number} goes another way than in the first release: {command:?} led to {:?}",
+            "command {number} diverges from the first release: {command:?} led to {:?}",
             application.outcome
         );
     }
-    assert!(policies_of_the_shelf > 0, "they can still be applied");
+    assert!(policies_of_the_shelf > 0, "legacy policy commands must still apply");
     assert_eq!(ledger.version(), Version::V1.number());
     assert!(!ledger.holds(Rule::VersionOnRecord));
     let end = [

@@ -1,5 +1,5 @@
-//! What holds for every set of evidence under every policy: fusion does not depend on order or on when somebody noticed
-//! that it was enough, its sums are exact, and it fails closed.
+//! Property tests for evidence fusion. The verdict does not depend on the order of the evidence or on when the stopping
+//! rule is evaluated, sums are exact, and fusion fails closed.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{
@@ -106,7 +106,7 @@ fn abilities() -> impl Strategy<Value = Ability> {
     prop_oneof![6 => Just(Ability::Clear), 1 => Just(Ability::Degraded), 1 => Just(Ability::Shielded)]
 }
 
-/// Evidence of one source; samples up to 12, the first of a sensor among the first two.
+/// Generates one source's evidence, with sample numbers up to 12. A sensor's first step is at sample 1 or 2.
 fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
     let step = (abilities(), weights());
     let later = subsequence((3..=12_u32).collect::<Vec<_>>(), 0..4);
@@ -127,7 +127,7 @@ fn evidence(modality: Modality) -> impl Strategy<Value = Evidence> {
             Evidence {
                 modality,
                 readings: (!manifest).then(|| ReadingRange {
-                    device: DeviceId::new(format!("{modality}-{device}")).expect("a label"),
+                    device: DeviceId::new(format!("{modality}-{device}")).expect("valid device id"),
                     boot: 1,
                     first: 1,
                     last: 9,
@@ -195,7 +195,7 @@ fn verdict_at(policy: &Policy, manifest: &Manifest, evidence: &[Evidence], passe
     )
 }
 
-/// What would have been recorded, had the pass ended after `sample`.
+/// Truncates the evidence as if the pass had ended after `sample`.
 fn cut(evidence: &[Evidence], sample: u32) -> Vec<Evidence> {
     let mut evidence = evidence.to_vec();
     for one in &mut evidence {
@@ -207,13 +207,13 @@ fn cut(evidence: &[Evidence], sample: u32) -> Vec<Evidence> {
 }
 
 fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verdict: Verdict) -> Inspection {
-    let positions = (0..u32::try_from(evidence.len()).expect("few")).collect();
+    let positions = (0..u32::try_from(evidence.len()).expect("count fits in u32")).collect();
     Inspection {
         no: InspectionNo(1),
         version: CommandNo(1),
-        equipment: EquipmentId::new("MSKU1234565").expect("an id"),
-        terminal: TerminalId::new("north").expect("a label"),
-        source: SourceId::new("tos").expect("a label"),
+        equipment: EquipmentId::new("MSKU1234565").expect("valid container number"),
+        terminal: TerminalId::new("north").expect("valid terminal id"),
+        source: SourceId::new("tos").expect("valid source id"),
         other_sources: Vec::new(),
         announced_at: NOW,
         ready_at: NOW,
@@ -258,8 +258,8 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
     }
 }
 
-/// Mostly what evidence and policies may say, else far beyond it: nothing that valid entries hold, but nothing that may change
-/// the sums either.
+/// Generates mostly valid weights, plus extremes that overflow 32-bit sums. Valid log entries never contain the
+/// extremes, but the sums must still match the reference implementation.
 fn beyond_32_bits() -> impl Strategy<Value = i32> {
     prop_oneof![
         4 => -WEIGHT_LIMIT..=WEIGHT_LIMIT,
@@ -268,7 +268,8 @@ fn beyond_32_bits() -> impl Strategy<Value = i32> {
     ]
 }
 
-/// The stopping rule asked at every sample by itself, from the summands that a person sees.
+/// Reference implementation of `first_stop`, which recomputes the scores at each sample from the user-visible
+/// contributions.
 fn first_stop_by_itself(
     policy: &Policy,
     manifest: &Manifest,
@@ -439,7 +440,7 @@ proptest! {
         policy in policies(), manifest in manifests(), evidence in evidence_sets(), passes in 0..4_u32,
     ) {
         let whole = verdict(&policy, &manifest, &evidence, passes);
-        // A lane that has measured nothing at all has not been stopped.
+        // Early stopping applies only if there is sensor evidence.
         let scanned = evidence.iter().any(|one| one.readings.is_some());
         if whole.stopped && scanned {
             for sample in whole.at_sample.0.max(2)..=13 {
@@ -555,7 +556,7 @@ fn the_generated_worlds_meet_every_tier_every_reason_and_both_ends() {
     let mut met = std::collections::BTreeMap::new();
     let worlds = (policies(), manifests(), evidence_sets(), 0..4_u32);
     for _ in 0..2000 {
-        let (policy, manifest, evidence, passes) = worlds.new_tree(&mut runner).expect("it generates").current();
+        let (policy, manifest, evidence, passes) = worlds.new_tree(&mut runner).expect("strategy yields a value").current();
         let verdict = verdict(&policy, &manifest, &evidence, passes);
         let end = if verdict.stopped { "stopped" } else { "ran to its end" };
         let scanned = evidence.len() > 1;

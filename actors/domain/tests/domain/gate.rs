@@ -1,4 +1,5 @@
-//! The release gate (P19): no path releases a container past an open entry, in whichever order its documents arrive.
+//! The release gate (P19): no code path releases a container with an unresolved blocker, regardless of the order of its
+//! documents.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
@@ -30,12 +31,12 @@ const BOX: &str = "MSKU1234565";
 const COFFEE: &str = "090111";
 const RIFLES: &str = "930330";
 
-/// Selects nothing by risk or at random.
+/// Returns a port with a zero scan budget, which selects nothing by risk or at random.
 fn selective(version: Version) -> Port {
     Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
-/// The same with a radiation portal that every container passes.
+/// Like `selective_port`, with a radiation portal that every container must pass.
 fn with_portal(version: Version) -> Port {
     let section = SelectionPolicy {
         passive: vec![Modality::Radiation],
@@ -98,7 +99,7 @@ fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared(ver
     assert_eq!(port.pass(BOX, SCANNING), Err(RefusalReason::WrongStage));
     assert_eq!(send(&mut port, coffee()), Stage::Released);
     assert_eq!((gate(&port), port.ledger.selection_days()[0].containers), (vec![], 1));
-    // Without its manifest, the plan is all that is left.
+    // Cancelling the manifest leaves only the stowage plan.
     cancel(&mut port, "M1").unwrap();
     assert_eq!(
         (port.settle(BOX), gate(&port)),
@@ -252,7 +253,7 @@ fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_t
     );
     port.rule(BOX, Ruling::Hold).unwrap();
     port.rule(BOX, Ruling::Seize).unwrap();
-    assert!(alarm(&port, &radiation()).is_some(), "nor does a later ruling clear it");
+    assert!(alarm(&port, &radiation()).is_some(), "later rulings must not clear the alarm");
     acknowledge(&mut port, "ben", radiation()).unwrap();
     assert_eq!(alarm(&port, &radiation()), None);
     port.check();
@@ -493,7 +494,7 @@ fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with(version
     assert_eq!(
         port.ledger.alarms().iter().count(),
         40,
-        "a cleared one needs no acknowledgement"
+        "a cleared alarm needs no acknowledgement"
     );
     port.check();
 }
@@ -533,7 +534,7 @@ fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm(version:
             let (inspection, reason) = (port.case(BOX).no, "gone".to_owned());
             let close = ExternalBody::Visit(VisitCommand::Close { inspection, reason });
             assert_eq!(port.external("ana", close), Err(RefusalReason::WrongStage));
-            // It keeps the first officer's ruling.
+            // An inconclusive result does not invalidate the first officer's ruling.
             report_nqr(&mut port, Inconclusive).unwrap();
             port.release("ben", BOX, false).unwrap();
         }
@@ -585,7 +586,8 @@ fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_g
     port.check();
 }
 
-/// Version 3 made each of these mistakes. The audit has rules of its own, and finds them once the log claims a later version.
+/// Version 3 allowed each of these releases. The audit checks the gate independently, and must flag them once the log
+/// is relabelled with a later version.
 #[apply(from_v4!)]
 fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
     type Mistake = fn(&mut Port);
@@ -630,7 +632,7 @@ fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
     }
 }
 
-/// The riskiest containers that a budget of 5 % scans, of 100 among 2,000.
+/// Returns how many of the 100 high-risk containers out of 2,000 are scanned under a 5 % budget.
 fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
     let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
     let numbers: Vec<String> = (0..2000).map(|n| format!("MSKU{n:07}")).collect();
@@ -657,11 +659,11 @@ fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
 #[apply(from_v4!)]
 fn the_scan_budget_goes_to_the_riskiest_containers_whether_the_plan_comes_first_or_last(version: Version) {
     let (first, last) = (riskiest_scanned(version, true), riskiest_scanned(version, false));
-    // Four fifths of the budget go by risk, and the draw breaks ties.
+    // Four fifths of the budget are allocated by risk, and the draw breaks ties.
     assert!(first.min(last) >= 70, "{first} and {last} of 100");
 }
 
-/// Each step sends one of the documents, and the cluster may or may not act before the next.
+/// Each step sends one document, and optionally runs profiling and selection before the next step.
 #[apply(from_v4!)]
 fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
     let config = ProptestConfig::with_cases(96);

@@ -1,8 +1,8 @@
 //! Golden bytes: one leaf of every event, one command of every kind and a small snapshot, pinned in `tests/golden/`.
 //!
-//! The decision log is kept for ever, so these bytes must never change: a new field is a new variant or a new version
-//! byte. If a change is really meant (before the first release), `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain golden`
-//! rewrites the files.
+//! The decision log is permanent, so these bytes must never change: a new field needs a new variant or version byte.
+//! For an intentional change (before the first release), `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain golden`
+//! regenerates the files.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -49,7 +49,8 @@ const LANE: LaneId = LaneId(3);
 const CLUSTER: ClusterId = ClusterId([0xc1; 16]);
 const INCARNATION: Incarnation = Incarnation([0xf1; 16]);
 
-// Samples. Every option is taken once and left out once, every list has an element, so that each field shows.
+// Sample values. They cover both `Some` and `None` and use non-empty lists, so that every field appears in the
+// encoding.
 
 fn equipment() -> EquipmentId {
     EquipmentId::new("MSKU1234565").expect("an id")
@@ -286,7 +287,7 @@ fn radiation_evidence(first: u64) -> Evidence {
     }
 }
 
-/// With every kind of reason.
+/// Returns a verdict with every kind of reason.
 fn verdict() -> Verdict {
     let tier = Tier::Review;
     Verdict {
@@ -1119,8 +1120,8 @@ fn commands() -> Vec<(String, Command)> {
         .collect()
 }
 
-/// A small port with something in every part of the ledger: a concluded and a waiting container, a fenced command,
-/// answers that expire, one that expired, personal fields, marks of devices.
+/// Builds a small ledger that populates every part of the state: a concluded and a waiting container, a fenced command,
+/// live and expired cached responses, personal fields and device high-water marks.
 fn ledger() -> Ledger {
     let mut ledger = Ledger::new();
     let mut at = AT;
@@ -1233,7 +1234,7 @@ fn ledger() -> Ledger {
         body: ActorBody::StartPass { inspection: no },
     });
     run(&mut ledger, old);
-    // A day later another container comes, and the first lane's definition is no longer a kept answer.
+    // Another container is announced a day later, which expires the cached response to `DefineLane`.
     ledger.apply(Command {
         at: AT.plus_millis(25 * 3_600_000),
         traceparent: String::new(),
@@ -1255,7 +1256,7 @@ fn ledger() -> Ledger {
     ledger
 }
 
-/// The same port after its upgrade.
+/// Returns the sample ledger upgraded to cluster version 2.
 fn upgraded() -> Ledger {
     let mut ledger = ledger();
     let up = ClusterCommand::NodeUp {
@@ -1277,9 +1278,9 @@ fn upgraded() -> Ledger {
     ledger
 }
 
-// Comparing with the files.
+// Golden file assertions.
 
-/// Compares values with the lines `name hex` of a file, both ways.
+/// Asserts that `values` encode to, and decode from, the `name hex` lines of a golden file.
 pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(String, T)]) {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
@@ -1289,13 +1290,13 @@ pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(S
         .map(|(name, value)| format!("{name} {}", hex::encode(to_bytes(value))))
         .collect();
     if std::env::var_os("PORTCULLIS_BLESS").is_some() {
-        std::fs::write(&path, lines.join("\n") + "\n").expect("a golden file can be rewritten");
+        std::fs::write(&path, lines.join("\n") + "\n").expect("golden file should be writable");
     }
-    let written = std::fs::read_to_string(&path).expect("a golden file is there");
+    let written = std::fs::read_to_string(&path).expect("golden file should exist");
     let written: Vec<&str> = written.lines().collect();
-    assert_eq!(written.len(), lines.len(), "{file} has a line for each value");
+    assert_eq!(written.len(), lines.len(), "{file} must have one line per value");
     for ((line, (name, value)), now) in written.iter().zip(values).zip(&lines) {
-        assert_eq!(line, now, "{file}: the bytes of {name} are not what they were");
+        assert_eq!(line, now, "{file}: the encoding of {name} has changed");
         let (_, digits) = line.split_once(' ').expect("a line is a name and hex");
         let bytes = hex::decode(digits).expect("hex");
         let back: T = from_bytes(&bytes).expect("golden bytes decode");
@@ -1303,7 +1304,8 @@ pub(crate) fn compare<T: Canonical + PartialEq + Debug>(file: &str, values: &[(S
     }
 }
 
-/// Damages bytes in every place: decoding must answer, and what it accepts must have exactly these bytes.
+/// Asserts that truncated or extended input is rejected, and that input with any byte corrupted is either rejected or
+/// re-encodes to the same bytes.
 pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
     for end in 0..bytes.len() {
         assert!(
@@ -1313,7 +1315,7 @@ pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
     }
     let mut longer = bytes.to_vec();
     longer.push(0);
-    assert!(from_bytes::<T>(&longer).is_err(), "{name} decodes with a byte too many");
+    assert!(from_bytes::<T>(&longer).is_err(), "{name} decodes with a trailing byte");
     for at in 0..bytes.len() {
         for flip in [0x01, 0x02, 0x80, 0xff] {
             let mut damaged = bytes.to_vec();
@@ -1333,7 +1335,7 @@ pub(crate) fn damage<T: Canonical>(name: &str, bytes: &[u8]) {
 fn leaves_of_every_event_have_the_bytes_they_always_had() {
     let leaves = leaves();
     let tags: BTreeSet<u8> = leaves.iter().map(|(_, leaf)| to_bytes(&leaf.event)[0]).collect();
-    assert_eq!(tags.len(), leaves.len(), "each kind once");
+    assert_eq!(tags.len(), leaves.len(), "duplicate event kind");
     compare("leaves.hex", &leaves);
 
     let pinned: BTreeSet<u8> = golden_events().iter().map(|event| to_bytes(event)[0]).collect();
@@ -1358,7 +1360,7 @@ fn a_snapshot_has_the_bytes_it_always_had() {
     assert_eq!(ledger.inspection_count(), 2);
     assert_eq!(ledger.fenced(), 1);
     assert!(ledger.device_mark(&device("l3-radiation")).is_some());
-    let first = ledger.inspections_from(InspectionNo(0)).next().expect("there is one");
+    let first = ledger.inspections_from(InspectionNo(0)).next().expect("an open inspection");
     assert!(first.conclusion.is_some());
     assert!(ledger.charts().get(&ChartKey::Share(Share::Unseen)).is_some());
     assert!(!ledger.personal(first.no).is_empty());

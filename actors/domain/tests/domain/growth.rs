@@ -1,4 +1,4 @@
-//! What stays of inspections that are closed: a fixed number of bytes for each request, and nothing else.
+//! Ledger growth: a closed inspection leaves behind only a fixed number of bytes per request.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
@@ -41,7 +41,7 @@ fn idle(port: &mut LedgerDriver) {
     port.cluster(node_up).unwrap();
 }
 
-/// A container is announced and leaves again, with an officer's decision in between.
+/// Runs one visit: announcement, aborted pass, release by an officer and departure.
 fn visit(port: &mut LedgerDriver, number: u64) {
     port.now = port.now.plus_millis(50);
     let equipment = EquipmentId::new(&format!("ABCU{number:07}")).unwrap();
@@ -79,21 +79,21 @@ fn visit(port: &mut LedgerDriver, number: u64) {
 fn a_closed_inspection_leaves_nothing_but_its_spent_requests(version: Version) {
     let mut port = start(version);
     let (setup_requests, _) = port.ledger.answered_count();
-    // Answers are kept for a day, and from version 4 on the documents of an ended visit for 30 days.
+    // Responses are cached for a day. From version 4, an ended visit's documents are retained for 30 days.
     let days = if port.ledger.holds(Rule::VisitsAreTracked) {
         30
     } else {
         1
     };
     let pause_ms = days * ANSWERS_KEPT_MS + 1;
-    // Until every actor has the 64 outcomes that are remembered of it.
+    // Enough visits to fill every actor's cache of 64 outcomes.
     const FIRST: u64 = 2_500;
     for number in 0..FIRST {
         visit(&mut port, number);
         if number % 100 == 99 {
             port.now = port.now.plus_millis(pause_ms);
         }
-        // So that the numbers of the inspections fall on all shards.
+        // The extra command spreads inspection numbers over all shards.
         idle(&mut port);
     }
     let mut sizes = Vec::new();
@@ -101,7 +101,7 @@ fn a_closed_inspection_leaves_nothing_but_its_spent_requests(version: Version) {
         for number in 0..100 {
             visit(&mut port, FIRST + hundreds * 100 + number);
         }
-        // After the pause, each command forgets some answers.
+        // After the pause, each command evicts some expired responses.
         port.now = port.now.plus_millis(pause_ms);
         while port.ledger.answered_count().0 > 0 {
             idle(&mut port);
@@ -116,7 +116,8 @@ fn a_closed_inspection_leaves_nothing_but_its_spent_requests(version: Version) {
         port.ledger.answered_count(),
         (0, 3 * (FIRST as usize + 400) + setup_requests)
     );
-    // Besides 16 bytes for each of three requests only the head of the log may differ in size, by some digests.
+    // Each visit adds 16 bytes for each of its three requests. Otherwise only the log head varies in size, by a few
+    // digests.
     for pair in sizes.windows(2) {
         let grown = pair[1].abs_diff(pair[0]).abs_diff(100 * 3 * 16);
         assert!(grown < 1024, "{sizes:?}");
@@ -160,7 +161,7 @@ fn a_million_closed_inspections() {
     assert_eq!(again.closed_count(), 1_050_000);
 }
 
-/// Resident memory of this process, bytes.
+/// Returns the resident set size of this process.
 fn resident() -> usize {
     let statm = std::fs::read_to_string("/proc/self/statm").unwrap();
     statm.split(' ').nth(1).unwrap().parse::<usize>().unwrap() * 4096

@@ -1,5 +1,5 @@
-//! Histories: sequences of commands over few containers, lanes, nodes and epochs, mostly as honest actors would send
-//! them, with repetitions, late arrivals, old epochs, lost nodes and wrong claims among them.
+//! Generates random command histories over a few containers, lanes, nodes and epochs. Most commands are valid; the rest
+//! inject duplicates, delays, stale epochs, node failures and invalid requests.
 
 use std::collections::BTreeMap;
 
@@ -27,26 +27,22 @@ use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::version::Version;
 use proptest::prelude::*;
 
-/// One draw: what kind of step, and three numbers that say about what.
+/// The random input of one step: its kind, and three parameters (`a`, `b`, `c`) that select the target and variant.
 pub(crate) type Draw = (u8, u8, u8, u8);
 
-/// One step of a history.
+/// One applied command, with the ledger state before and after.
 #[derive(Debug, Clone)]
 pub(crate) struct Turn {
-    /// The command.
     pub(crate) command: Command,
-    /// What came of it.
+    /// The command's outcome and log entries.
     pub(crate) application: Application,
-    /// The state before it.
     pub(crate) before: Ledger,
-    /// The state after it.
     pub(crate) after: Ledger,
 }
 
-/// A history that happened.
+/// A sequence of commands that were applied to a ledger.
 #[derive(Debug, Clone)]
 pub(crate) struct History {
-    /// Its steps.
     pub(crate) turns: Vec<Turn>,
 }
 
@@ -65,13 +61,12 @@ impl History {
             .collect()
     }
 
-    /// The state at its end.
     pub(crate) fn end(&self) -> Ledger {
         self.turns.last().map_or_else(Ledger::new, |turn| turn.after.clone())
     }
 }
 
-/// Histories of up to `longest` draws. In some of them the cluster is upgraded on the way, in some right after its founding.
+/// Generates histories of up to `max_steps` steps. Some upgrade the cluster, either right after bootstrap or midway.
 pub(crate) fn histories(longest: usize) -> impl Strategy<Value = History> {
     let upgraded_at = prop_oneof![Just(None), Just(Some(0)), (0..longest).prop_map(Some)];
     let upgraded_to = prop_oneof![Just(Version::V5), Just(Version::NEWEST)];
@@ -108,7 +103,7 @@ struct Driver {
     readings: BTreeMap<DeviceId, u64>,
     boots: u64,
     requests: u64,
-    /// What the program of each node knows.
+    /// The highest cluster version that the nodes' binary supports.
     version: Version,
 }
 
@@ -144,7 +139,7 @@ impl Driver {
         self.give_home(&scheduler(), 1);
     }
 
-    /// Most draws move one container on by one honest step; the others disturb.
+    /// Most seeds advance one container by a valid step; the rest inject faults or other changes.
     fn step(&mut self, (kind, a, b, c): Draw) {
         self.now += u64::from(c % 8) * 250;
         match kind {
@@ -169,7 +164,7 @@ impl Driver {
         }
     }
 
-    // What commands go through.
+    // Command submission.
 
     fn run(&mut self, body: CommandBody) {
         let command = Command {
@@ -213,7 +208,7 @@ impl Driver {
     fn actor(&mut self, key: ActorKey, body: ActorBody) {
         let live = self.ledger.placement(&key).is_some_and(|home| home.live);
         if !live {
-            // Honest actors that nobody runs ask nothing: they get a home first.
+            // Only a running actor sends commands, so place it on a node first.
             self.give_home(&key, 2);
         }
         let command = self.numbered(key, body);
@@ -249,7 +244,8 @@ impl Driver {
         self.cluster(body);
     }
 
-    /// One node after the other comes up with the program of this version. Refused when others were taken in and never came up.
+    /// Performs a rolling upgrade to `version`. The ledger refuses to finish it if other nodes were added but never
+    /// started.
     fn upgrade(&mut self, version: Version) {
         self.version = version;
         for node in 1..=3 {
@@ -283,7 +279,7 @@ impl Driver {
         open.map(|case| (**case).clone())
     }
 
-    // Honest steps.
+    // Valid steps.
 
     fn advance(&mut self, a: u8, b: u8, c: u8) {
         let Some(case) = self.case(a) else {
@@ -402,7 +398,8 @@ impl Driver {
         self.external(b, ExternalBody::Announce(announcement));
     }
 
-    /// Changes an announcement, takes it back, or reports an exit that may not be allowed; refused in cluster version 1.
+    /// Amends or withdraws an announcement, or reports a possibly unauthorised exit. Cluster version 1 refuses these
+    /// commands.
     fn change_announcement(&mut self, a: u8, b: u8) {
         let equipment = equipment(a);
         let body = match b % 4 {
@@ -443,7 +440,7 @@ impl Driver {
         let ruling = [Ruling::Release, Ruling::Hold, Ruling::Seize][usize::from(b % 3)];
         let (inspection, reason) = (case.no, "looked at it".to_owned());
         let body = match b % 8 {
-            // As programs of version 1 ask.
+            // The legacy command that version 1 binaries send.
             0 => ExternalBody::Adjudicate {
                 inspection,
                 ruling,
@@ -469,14 +466,14 @@ impl Driver {
         let modalities = lane_spec(lane.0).modalities();
         let mut all = Vec::new();
         for (index, modality) in modalities.into_iter().enumerate() {
-            // Now and then a source says nothing.
+            // Occasionally a sensor produces no evidence.
             let turn = u8::try_from(index).unwrap_or(0);
             if b % 11 == turn {
                 continue;
             }
             let device = device(lane.0, modality);
             let used = self.readings.entry(device.clone()).or_insert(0);
-            // Now and then a device tells again what it told before.
+            // Occasionally a device replays old readings.
             let from = if c % 29 == 3 { 0 } else { *used };
             let range = ReadingRange {
                 device,
@@ -493,7 +490,7 @@ impl Driver {
         all
     }
 
-    // Disturbances.
+    // Fault injection.
 
     fn repeat(&mut self, a: u8, b: u8) {
         let back = usize::from(a) * (1 + usize::from(b % 3));
@@ -550,7 +547,7 @@ impl Driver {
         }));
     }
 
-    /// A command is made now and arrives some time later, or the oldest such arrives.
+    /// Either queues a new command for later delivery, or delivers the oldest queued command.
     fn arrive_late(&mut self, a: u8) {
         if a.is_multiple_of(2) && !self.late.is_empty() {
             let body = self.late.remove(0);
@@ -674,7 +671,7 @@ impl Driver {
         }
         let mut policy = policy(a % 3);
         if a % 7 == 3 {
-            // Sometimes one that is known, sometimes none.
+            // The policy may refer to a model that was never added.
             let bytes = [a % 4; 9];
             if a.is_multiple_of(2) {
                 let model = Model::new(bytes.as_slice()).expect("a model");
@@ -711,7 +708,7 @@ impl Driver {
                 },
             ),
             1 => self.cluster(ClusterCommand::ActivateVersion { version: u32::from(c) }),
-            // Ids beyond those of the nodes that run the port.
+            // These node ids do not collide with the running nodes.
             3 => self.external(
                 0,
                 ExternalBody::AddNode {
@@ -747,7 +744,7 @@ impl Driver {
                     lane_epoch: Epoch(u64::from(c)),
                 };
                 let mut command = self.numbered(scheduler(), body);
-                // Some number from before: known, forgotten or never used.
+                // Reuse an earlier sequence number, which may be cached, evicted or unused.
                 command.sequence = Sequence(u64::from(c) % command.sequence.0);
                 self.run(CommandBody::Actor(command));
             }
@@ -767,7 +764,7 @@ fn device(lane: u32, modality: Modality) -> DeviceId {
     DeviceId::new(format!("l{lane}-{modality}")).expect("a label")
 }
 
-/// Lane 3 has no weighbridge, so it can take the empty ones only.
+/// Lane 3 has no weighbridge, so it accepts only empty containers.
 fn lane_spec(id: u32) -> LaneSpec {
     let mut modalities = vec![Modality::Radiation, Modality::Ocr];
     if id != 3 {
@@ -818,7 +815,7 @@ fn policy(which: u8) -> Policy {
     policy
 }
 
-/// A watch that alarms after a few containers, so that histories come to see it.
+/// Returns drift settings that alarm after a few containers, so that short histories include alarms.
 fn restless() -> Watch {
     let weight = |modality| WeightReference {
         modality,
@@ -844,7 +841,7 @@ fn restless() -> Watch {
     }
 }
 
-/// Evidence whose weights, abilities, steps and findings follow from two numbers.
+/// Builds evidence whose weights, abilities, steps and findings are derived from `b` and `c`.
 fn evidence(modality: Modality, readings: Option<ReadingRange>, captured: u64, b: u8, c: u8) -> Evidence {
     let ability = match b % 16 {
         0 => Ability::Shielded,

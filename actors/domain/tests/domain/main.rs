@@ -1,5 +1,5 @@
-//! The rules of the port: what holds for every history, what is pinned, and stories that go as they are written.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Integration tests of the domain crate: property tests, golden encodings and scripted scenarios.
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod air;
 mod condition;

@@ -1,4 +1,4 @@
-//! The parts of a ledger, read from its snapshot, so that tests can say which of them may change.
+//! Decodes a ledger snapshot into its private fields, so that tests can assert which fields changed.
 
 use imbl::OrdMap;
 use portcullis_domain::access::{Grant, Name};
@@ -26,12 +26,12 @@ use portcullis_domain::ruling::{Attention, FirstRuling};
 use portcullis_domain::session::Sessions;
 use portcullis_domain::version::Version;
 
-/// What a request from outside is known by.
+/// The deduplication key of an external request.
 pub(crate) type Request = [u8; 16];
-/// Epoch and highest number of an actor, then its remembered outcomes.
+/// An actor's epoch and highest sequence number, and its cached outcomes.
 type Window = ((Epoch, Sequence), OrdMap<Sequence, Outcome>);
 
-/// What the port and its log consist of: what only an applied command may change, and what a replay rebuilds.
+/// The state that only logged events may change, and that replaying the log rebuilds.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Substance {
     cluster: Option<ClusterId>,
@@ -69,11 +69,11 @@ pub(crate) struct Substance {
     removals: OrdMap<InspectionNo, EntryNo>,
     zones: OrdMap<NodeId, String>,
     copies: Option<u8>,
-    /// The bytes of everything about targeting, which come last.
+    /// The undecoded remainder of the snapshot, which holds the targeting state.
     targeting: Vec<u8>,
 }
 
-/// A ledger, taken apart.
+/// The decoded fields of a ledger snapshot.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Parts {
     pub(crate) number: CommandNo,
@@ -84,19 +84,19 @@ pub(crate) struct Parts {
     pub(crate) sealed: OrdMap<InspectionNo, FirstRuling>,
     pub(crate) models: OrdMap<Digest, Model>,
     pub(crate) sequences: OrdMap<ActorKey, Window>,
-    /// Half the digest of the question, and the answer.
+    /// Cached responses, each with half the digest of its request.
     pub(crate) answers: OrdMap<Request, ([u8; 16], Outcome)>,
     pub(crate) expiring: Vec<(Timestamp, Request)>,
     pub(crate) spent: OrdMap<Request, ()>,
 }
 
 impl Parts {
-    /// Takes a ledger apart.
+    /// Snapshots `ledger` and decodes the fields.
     pub(crate) fn of(ledger: &Ledger) -> Self {
         let bytes = to_bytes(ledger);
         let mut reader = Reader::new(&bytes);
-        let parts = Self::read(&mut reader).expect("a snapshot has the parts that are listed here");
-        assert_eq!(reader.remaining(), 0, "a snapshot has no other parts");
+        let parts = Self::read(&mut reader).expect("snapshot layout should match `Parts::read`");
+        assert_eq!(reader.remaining(), 0, "trailing bytes in snapshot");
         parts
     }
 
@@ -104,11 +104,12 @@ impl Parts {
         fn take<T: Canonical>(from: &mut Reader<'_>) -> Result<T, CodecError> {
             T::take(from)
         }
-        /// What the ledger has from version 2 on.
+        /// Decodes a field added in version 2 or later, or returns its default if `versioned` is `None`.
         fn later<T: Canonical + Default>(from: &mut Reader<'_>, versioned: Option<Version>) -> Result<T, CodecError> {
             versioned.map_or_else(|| Ok(T::default()), |_| T::take(from))
         }
-        // From version 2 on it comes first, and since when it is active comes last.
+        // From version 2, the snapshot starts with the cluster version. Its activation record follows the version 2
+        // fields.
         let versioned: Option<Version> = match take(from)? {
             6_u8 => None,
             _ => Some(take(from)?),

@@ -1,5 +1,4 @@
-//! What holds for every history: the promises of the ledger and of fusion, over command sequences and evidence that
-//! nobody wrote by hand.
+//! Property tests of the ledger's and fusion's invariants over generated command histories.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -144,7 +143,7 @@ proptest! {
     #[test]
     fn a_repeated_request_gets_its_first_answer_or_none(history in histories(200)) {
         let mut first: BTreeMap<_, (Vec<u8>, Outcome, u64)> = BTreeMap::new();
-        // When the inspection of an announcement was closed.
+        // The closing time of each inspection.
         let mut closed: BTreeMap<InspectionNo, u64> = BTreeMap::new();
         for turn in &history.turns {
             let now = turn.after.now().0;
@@ -155,7 +154,7 @@ proptest! {
             let body = to_bytes(&command.body);
             let answer = &turn.application.outcome;
             if answer.refusal().map(|refusal| refusal.reason) == Some(RefusalReason::VersionNotActive) {
-                // It was too early for the request, which is no answer to it.
+                // `VersionNotActive` refusals are not cached as the request's response.
                 prop_assert!(!first.contains_key(&key));
                 continue;
             }
@@ -173,7 +172,7 @@ proptest! {
             };
             let expired = answer.refusal().map(|refusal| refusal.reason) == Some(RefusalReason::RequestExpired);
             match kept_from {
-                // Forgetting may lag behind, never run ahead.
+                // Eviction may be late, but never early.
                 Some(from) if now - from > ANSWERS_KEPT_MS => prop_assert!(expired || answer == answered),
                 _ => prop_assert_eq!(answered, answer),
             }
@@ -212,7 +211,7 @@ proptest! {
                 continue;
             }
             let reason = turn.application.outcome.refusal().map(|refusal| refusal.reason);
-            // A command of a version that is not active yet is refused before anybody looks who sent it.
+            // The version check runs before fencing.
             let early = turn.command.body.needs().number() > turn.before.version().max(1);
             let refusal = if early { RefusalReason::VersionNotActive } else { RefusalReason::Fenced };
             prop_assert_eq!(reason, Some(refusal));
@@ -259,7 +258,7 @@ proptest! {
         for turn in &history.turns {
             let (before, after) = (Parts::of(&turn.before), Parts::of(&turn.after));
             let horizon = after.now.0.saturating_sub(ANSWERS_KEPT_MS);
-            // One command forgets the 64 oldest at most.
+            // Each command evicts at most the 64 oldest responses.
             let old = before.expiring.iter().filter(|(at, _)| at.0 < horizon).take(64);
             let forgotten: BTreeSet<_> = old.map(|(_, key)| *key).collect();
             for (key, answer) in &before.answers {
@@ -289,7 +288,7 @@ proptest! {
                 departed.version = leaf.number;
                 departed.stage = if withdrawn { Stage::Withdrawn } else { Stage::Departed };
                 departed.departed_at = (!withdrawn).then_some(leaf.at);
-                // A ruling that waited for a second officer lapses with the case.
+                // A pending four-eyes ruling is discarded when the case closes.
                 (departed.attention.awaited, departed.attention.facts) = (None, None);
                 prop_assert_eq!(rebuilt, departed);
                 prop_assert!(turn.after.inspection(*inspection).is_none());
@@ -333,7 +332,7 @@ proptest! {
     fn numbers_count_every_command_and_time_never_goes_back(history in histories(160)) {
         let mut last: Option<Leaf> = None;
         for turn in &history.turns {
-            // A kept report, and the end of a visit whose release is spent, follow their command under numbers of their own.
+            // `reported` and `visit_closed` entries follow their command, each with its own command number.
             let mut entries = Vec::from_iter(turn.application.clone().into_entries());
             let mut further = 0;
             while let Some(one) = entries.pop_if(|last| matches!(last.leaf().event.kind(), "reported" | "visit_closed")) {
@@ -358,7 +357,7 @@ proptest! {
                 return Err(TestCaseError::fail("a refused command appended a leaf"));
             };
             prop_assert_eq!(applied.entry, Some(entry.no));
-            // What a conclusion raises follows it under its number, and nothing else has a number twice.
+            // Drift alarms follow their conclusion and share its command number. No other entries share a number.
             for (next, alarm) in (entry.no.0 + 1..).zip(alarms) {
                 let leaf_of_alarm = alarm.leaf();
                 prop_assert_eq!(alarm.no.0, next);
@@ -399,7 +398,7 @@ proptest! {
                             one.at(verdict.at_sample).is_some()
                                 && one.readings.as_ref().is_some_and(|range| ChartKey::Device(range.device.clone()) == chart)
                         });
-                        prop_assert!(!rests && matches!(chart, ChartKey::Device(_)), "released with {chart} adrift");
+                        prop_assert!(!rests && matches!(chart, ChartKey::Device(_)), "released despite drift in {chart}");
                     }
                     for required in portcullis_domain::fusion::required_of(rules, &case.manifest) {
                         let seen = case.evidence_at(evidence).iter().any(|one| one.modality == required.modality);
@@ -448,7 +447,7 @@ proptest! {
 
 #[test]
 fn histories_reach_every_stage_and_most_refusals() {
-    // The generator is worth nothing if its histories stay at the beginning.
+    // Guards against a generator that only ever reaches the early stages.
     use proptest::strategy::ValueTree as _;
     use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
@@ -511,7 +510,7 @@ fn histories_reach_every_stage_and_most_refusals() {
     ] {
         assert!(
             refusals.contains_key(&reason),
-            "no history meets {reason}: {refusals:?}"
+            "no history triggers {reason}: {refusals:?}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Every log that the ledger writes re-derives. The forgeries are in `portcullis-audit`.
+//! Checks that logs written by the ledger pass replay verification. Tests with forged logs are in `portcullis-audit`.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use portcullis_domain::id::EntryNo;
 use portcullis_domain::ledger::{Excerpt, Proved, Replay};
 use portcullis_domain::merkle::leaf_hash;
 
-/// Re-derives a whole log, and then each of its cases from its own entries and the configuration.
+/// Replays and audits the whole log, then up to 20 individual cases using only their own and the configuration entries.
 pub(crate) fn rederive(leaves: &[Leaf]) -> Result<(), String> {
     let wrong = |entry: u64, leaf: &Leaf, why: String| format!("entry {entry} does not re-derive: {why}: {leaf:?}");
     let (mut replay, mut audit) = (Replay::default(), Audit::default());

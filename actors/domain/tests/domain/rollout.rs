@@ -38,7 +38,8 @@ const EVALUATION: Evaluation = Evaluation {
     detected: 15,
 };
 
-/// The port's policy with every threshold moved by so many milli-decibans.
+/// Returns the port's policy with its thresholds shifted by `delta` milli-decibans. Examination thresholds are never
+/// lowered.
 fn moved(by: i32) -> Policy {
     let mut policy = policy(None);
     for rule in &mut policy.families {
@@ -170,7 +171,7 @@ impl Port {
         self.finish_pass(inspection, SCANNING, evidence).unwrap();
     }
 
-    /// Assesses a container as the leader would, with models that change its evidence so.
+    /// Submits a canary assessment as the leader would. `reinterpret` simulates the candidate's models.
     fn assess(&mut self, container: &str, models: impl Fn(&mut Evidence)) -> Done {
         let case = self.case(container);
         let changed = case.evidence.iter().filter_map(|recorded| {
@@ -192,7 +193,7 @@ impl Port {
         Ok(self.stage(container))
     }
 
-    /// Concludes as the fusion shard would. Also says whether the active policy decided.
+    /// Concludes as the fusion shard would. Returns the stage and whether the active policy decided.
     fn finish(&mut self, container: &str) -> (Stage, bool) {
         let (digest, _) = self.ledger.deciding_policy(&self.case(container)).unwrap();
         let stage = self.conclude_by(container, digest).unwrap();
@@ -227,7 +228,8 @@ impl Port {
         })
     }
 
-    /// Besides [`Port::check`]: the log alone gives the state of the rollout, and passes the audit.
+    /// Runs [`Port::check`], then asserts that the log passes the audit and that replaying it rebuilds the rollout
+    /// state.
     fn check_rollout(&self) {
         self.check();
         let (mut replayed, mut audit) = (Ledger::new(), Audit::default());
@@ -327,7 +329,7 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: V
     let before = port.case(BOX);
     assert_eq!(port.shadow(&container(1)), Err(StalePlan), "from before the run");
     port.shadow(BOX).unwrap();
-    assert_eq!(port.shadow(BOX), Err(StalePlan), "as from a former leader");
+    assert_eq!(port.shadow(BOX), Err(StalePlan), "duplicate from a former leader");
     assert_eq!(port.case(BOX), before);
     let tally = &port.run().tally;
     assert_eq!(
@@ -362,7 +364,7 @@ fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation(version: 
         let change = weighing(Modality::Radiography, ThreatFamily::Narcotics, weight);
         assert!(!port.screen(&container(number), change).1);
     }
-    // A container that is assessed before the activation keeps the evidence of these models.
+    // A container assessed before the activation retains the evidence from the canary's models.
     port.record_pass(BOX, clean);
     port.assess(BOX, weighing(Modality::Radiography, ThreatFamily::Weapons, 60_000))
         .unwrap();
@@ -401,7 +403,7 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
         }
         assert_eq!(port.finish(&container), expected);
     }
-    // The candidate holds this one too, but would tell the officer nothing of the dense object.
+    // The candidate also holds this container, but its verdict would omit the dense object.
     port.record_pass(BOX, &dense);
     let harsher = |one: &mut Evidence| {
         blind(one);
@@ -547,7 +549,7 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     assert_eq!(unmet(&port), [Checkpoint::Evaluation]);
     port.propose(&candidate, Some(EVALUATION)).unwrap();
     port.sign_off("ana", &candidate).unwrap();
-    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "ben has not seen it");
+    assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "ben approved before the evaluation");
     assert_eq!(port.start(&candidate, canary(1, &[])), Err(CheckpointUnmet));
     port.sign_off("ben", &candidate).unwrap();
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
@@ -557,7 +559,7 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
     assert_eq!(unmet(&port), [Checkpoint::SecondApprover], "after the rollback");
     port.sign_off("ben", &candidate).unwrap();
     port.activate(&candidate).unwrap();
-    assert_eq!(port.activate(&moved(1)), Err(CheckpointUnmet), "an older one");
+    assert_eq!(port.activate(&moved(1)), Err(CheckpointUnmet), "not the previous policy");
     port.activate(&policy(None)).unwrap();
     port.check_rollout();
 }
@@ -582,7 +584,7 @@ fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_resul
     assert!(judge_one(&mut port, 1).is_empty());
     port.record_fairness(1, 0).unwrap();
     assert_eq!(unmet(&port), [Checkpoint::FairnessCheck(2)]);
-    assert!(port.record_fairness(2, 0).is_err(), "more than it has judged");
+    assert!(port.record_fairness(2, 0).is_err(), "exceeds the shadow count");
     assert_eq!(judge_one(&mut port, 2), [2]);
     port.record_fairness(2, 1).unwrap();
     assert_eq!(port.ledger.due_fairness_checks().count(), 0);

@@ -1,4 +1,4 @@
-//! Scans as records of their own (P22): selections, revocations, unannounced and misread containers, and the order of arrival.
+//! Standalone scan records (P22): selections, revocations, unannounced and misread containers, and arrival order.
 
 mod candidates;
 mod four_lanes;
@@ -44,7 +44,7 @@ const CONTRABAND: i32 = 60_000;
 /// The weight of an image that the beam did not penetrate.
 const UNSEEN: i32 = 0;
 
-/// A port that needs only an X-ray image. Without a selection section it scans everything.
+/// Returns a port that requires only an X-ray image. If `selection` is `None`, every container is scanned.
 fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
     let mut port = Port::at(version, selection.clone());
     let mut only = policy(selection);
@@ -133,7 +133,7 @@ fn record_with(port: &mut Port, no: InspectionNo, container: &str, scan: &Scan, 
     );
 }
 
-/// Does what the node does with a submitted record.
+/// Processes a submitted record as a node would.
 fn submit(port: &mut Port, scan: &Scan, weight: i32) {
     match port
         .ledger
@@ -168,7 +168,7 @@ fn declare(port: &mut Port, container: &str, document: &str) {
     port.external("tos", ExternalBody::Announce(announcement)).unwrap();
 }
 
-/// Does what the fusion engine, the reanalysis and the selector would.
+/// Runs profiling, reanalysis, selection and conclusion, and returns the resulting stage.
 fn settle(port: &mut Port, container: &str) -> Stage {
     port.profile(container);
     while let case = port.case(container)
@@ -206,7 +206,7 @@ fn gate(port: &Port, container: &str) -> Vec<Blocker> {
     port.ledger.release_gate(&port.case(container))
 }
 
-/// The standing alarms, after the leader's periodic check.
+/// Runs the leader's periodic alarm check and returns the active alarms.
 fn alarms(port: &mut Port) -> Vec<String> {
     let deadlines = Deadlines {
         manifest_ms: u64::MAX,
@@ -365,9 +365,9 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
     );
     let count = port.leaves.len();
     submit(&mut port, &misread, CLEAN);
-    assert_eq!(port.leaves.len(), count, "the gateway's retry finds it recorded");
+    assert_eq!(port.leaves.len(), count, "the gateway's retry must be a no-op");
 
-    // The release rested on that scan.
+    // Detaching the scan revokes the release that was based on it.
     command(&mut port, detach(right, BOX));
     assert_eq!(port.stage(BOX), Stage::UnderReview);
     command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
@@ -438,7 +438,7 @@ fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap(version: V
     assert_eq!((figures(&port), alarms(&mut port)), ((2, vec![7]), vec![]));
 }
 
-/// Every order of so many steps.
+/// Returns all permutations of `0..count`.
 fn orders(count: usize) -> Vec<Vec<usize>> {
     (0..count).fold(vec![Vec::new()], |shorter, step| {
         let insert = |order: &Vec<usize>, at| [&order[..at], &[step], &order[at..]].concat();
@@ -449,7 +449,8 @@ fn orders(count: usize) -> Vec<Vec<usize>> {
     })
 }
 
-/// The steps are two scans, an update of the first, and the manifest twice. The cluster may or may not act between them.
+/// The steps are two scans, an update of the first scan, and the manifest twice. `settle` optionally runs after each
+/// step.
 #[apply(from_v5!)]
 fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
     let config = ProptestConfig {
@@ -529,7 +530,8 @@ fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm(version:
     port.check();
 }
 
-/// A container that a lane has called up, under a policy that may also require its radiation portal.
+/// Returns a port in which a lane has called up the container. If `needs_portal`, the policy also requires radiation
+/// evidence.
 fn called_up(version: Version, needs_portal: bool) -> Port {
     let mut port = port(version, None);
     let mut active = (**port.ledger.policy().unwrap().1).clone();

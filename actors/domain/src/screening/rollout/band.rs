@@ -1,10 +1,12 @@
 //! A sequential test of whether a hold rate lies in a band.
 //!
 //! Each side has a test martingale. For a limit p and an alternative with r times its odds, a container multiplies the
-//! likelihood ratio by r / (1 + (r - 1) p) if it speaks against the limit, and by 1 / (1 + (r - 1) p) if not. The statistic is
-//! the mean of these ratios over three alternatives and over the container n at which the rate changed, with weights
-//! 1 / (n (n + 1)) that sum to 1. While the rate is inside the band, Ville's inequality bounds the probability that it ever
-//! reaches 200 by 0.5 %, however long the canary runs. Every step rounds down, which keeps that bound.
+//! likelihood ratio by r / (1 + (r - 1) p) if it favours the alternative, and by 1 / (1 + (r - 1) p) otherwise. The
+//! statistic is the mean of these ratios over three alternatives and over the change point n, with weights 1 / (n (n +
+//! 1)) that sum to 1.
+//!
+//! While the rate is inside the band, Ville's inequality bounds the probability that the statistic ever reaches 200 by
+//! 0.5 %, however long the canary runs. Every step rounds down, which preserves that bound.
 
 use std::fmt;
 
@@ -14,12 +16,12 @@ use crate::screening::policy::CERTAIN_PPM;
 
 /// The fixed-point unit of a likelihood ratio.
 const ONE: u64 = 1_000_000_000_000_000;
-/// The odds ratios of the alternatives, in quarters: a slight, a clear and a gross departure.
+/// The odds ratios of the alternatives, multiplied by 4: a slight, a clear and a gross deviation.
 const ALTERNATIVES: [u128; 3] = [5, 8, 32];
-/// The sum over the alternatives at which their mean is 200.
+/// Rejection threshold for the sum of the three ratios, equivalent to a mean of 200.
 const THRESHOLD: u64 = 3 * 200 * ONE;
 
-/// A range of hold rates, millionths, limits included.
+/// An inclusive range of hold rates, in parts per million.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Band {
     /// The lower limit.
@@ -31,7 +33,7 @@ pub struct Band {
 canonical!(struct Band { low_ppm, high_ppm });
 
 impl Band {
-    /// Whether its limits are in order and at most 100 %.
+    /// Returns whether the limits are ordered and at most 100 %.
     pub fn is_valid(self) -> bool {
         self.low_ppm <= self.high_ppm && self.high_ppm <= CERTAIN_PPM
     }
@@ -48,14 +50,14 @@ impl fmt::Display for Band {
 pub enum Side {
     /// Too many containers are held.
     Above,
-    /// Too few are.
+    /// Too few containers are held.
     Below,
 }
 
 canonical!(enum Side { 1 => Above, 2 => Below });
 
 impl Side {
-    /// The word in messages.
+    /// Returns the name used in messages.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Above => "above",
@@ -75,7 +77,7 @@ struct Ratios {
 canonical!(struct Ratios { slight, clear, gross });
 
 impl Ratios {
-    /// `limit_ppm` is the highest acceptable rate of containers that speak `against`.
+    /// Updates the ratios with one observation. `limit_ppm` is the highest acceptable rate of adverse observations.
     fn observe(&mut self, weight: u64, limit_ppm: u32, against: bool) {
         let (whole, limit) = (u128::from(CERTAIN_PPM), u128::from(limit_ppm));
         let ratios = [&mut self.slight, &mut self.clear, &mut self.gross];
@@ -102,7 +104,7 @@ pub struct BandTest {
 canonical!(struct BandTest { containers, above, below });
 
 impl BandTest {
-    /// Counts the next container.
+    /// Records whether the next container was held.
     pub fn observe(&mut self, band: Band, held: bool) {
         self.containers += 1;
         let weight = ONE / self.containers / (self.containers + 1);
@@ -111,7 +113,7 @@ impl BandTest {
             .observe(weight, CERTAIN_PPM.saturating_sub(band.low_ppm), !held);
     }
 
-    /// The side on which the rate is outside the band, once the evidence for that suffices.
+    /// Returns the side on which the rate has left the band, once the deviation is significant.
     pub fn breach(&self) -> Option<Side> {
         match (self.above.rejects(), self.below.rejects()) {
             (true, _) => Some(Side::Above),
@@ -130,7 +132,8 @@ mod tests {
         high_ppm: 150_000,
     };
 
-    /// The first breach among 2,000 containers, each held with the probability that `rate_ppm` gives for its number.
+    /// Simulates 2,000 containers and returns the first breach. `rate_ppm` gives the hold probability of the nth
+    /// container.
     fn run(band: Band, seed: u64, rate_ppm: impl Fn(u64) -> u64) -> Option<(u64, Side)> {
         let (mut test, mut state) = (BandTest::default(), seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         (1..=2_000).find_map(|container| {

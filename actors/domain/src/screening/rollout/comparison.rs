@@ -1,4 +1,4 @@
-//! One container under the active policy and under a candidate, and the counts over a run.
+//! Compares the verdicts of the active and candidate policies, and tallies the results of a run.
 
 use imbl::{OrdMap, Vector};
 
@@ -12,34 +12,35 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-/// The ledger keeps the latest so many disagreements of a run; the log has all.
+/// The number of recent disagreements that the ledger retains per run. The log has all of them.
 pub const DISAGREEMENTS_KEPT: usize = 200;
 
-/// The tiers of one container by its evidence alone. Holds and selections apply under both policies, and do not count.
+/// One container's tier under each policy, based on evidence alone. Holds and selections apply under both policies and
+/// are ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Comparison {
     /// The inspection.
     pub inspection: InspectionNo,
     /// The container.
     pub equipment: EquipmentId,
-    /// The entry of its conclusion in a shadow run, and of its last evidence in a canary.
+    /// The log entry of the conclusion (shadow run) or of the last evidence (canary).
     pub entry: EntryNo,
-    /// When it was judged.
+    /// When the container was assessed.
     pub at: Timestamp,
-    /// By the active policy.
+    /// The tier under the active policy.
     pub active: Tier,
-    /// By the candidate; none if its readings could not be interpreted again.
+    /// The tier under the candidate; `None` if the readings could not be reinterpreted.
     pub candidate: Option<Tier>,
-    /// The active policy holds it as nuclear, and the candidate does not, or at a lower tier.
+    /// The active policy holds the container for a nuclear reason that the candidate drops or downgrades.
     pub nuclear: bool,
-    /// The main reason of the stricter policy; none if they agree.
+    /// The main reason of the stricter policy; `None` if the policies agree.
     pub reason: Option<Reason>,
 }
 
 canonical!(struct Comparison { inspection, equipment, entry, at, active, candidate, nuclear, reason });
 
 impl Comparison {
-    /// Compares the verdicts on a container. `policy` is the active one.
+    /// Compares two verdicts on a container. `policy` is the active policy.
     pub fn of(
         case: &Inspection,
         entry: EntryNo,
@@ -73,8 +74,8 @@ impl Comparison {
 }
 
 impl Inspection {
-    /// Whether the active policy's verdict stands against a canary's: for a nuclear reason, or because evidence that it
-    /// requires is missing, blind, stale, drifting or not authentic (P7).
+    /// Returns whether the active policy's verdict overrides the canary's: either for a nuclear reason, or because
+    /// required evidence is missing, inconclusive, stale, drifting or not authentic (P7).
     pub(crate) fn overrules(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let unmet = active.reasons.iter().filter(|reason| match reason {
             Reason::Missing { .. } | Reason::NotSeen { .. } | Reason::Stale { .. } | Reason::Drifting { .. } => true,
@@ -84,8 +85,11 @@ impl Inspection {
         unmet.map(Reason::tier).any(|tier| tier > candidate.tier) || self.lowers_nuclear(policy, active, candidate)
     }
 
-    /// A hold for another reason is not enough: the officer would not learn of the nuclear one, and no alarm would be raised.
-    /// The portal is compared by itself, and so is each custom sensor kind that feeds the nuclear family in the active `policy`.
+    /// Returns whether `candidate` drops or downgrades a nuclear reason of `active`.
+    ///
+    /// A hold for another reason is no substitute: the officer would not see the nuclear reason, and no alarm would be
+    /// raised. The radiation portal and each custom sensor kind that feeds the nuclear family in the active `policy`
+    /// are compared separately.
     fn lowers_nuclear(&self, policy: &Policy, active: &Verdict, candidate: &Verdict) -> bool {
         let kinds = policy.sensor_kinds.iter();
         let kinds = kinds.filter(|kind| kind.families.contains(&ThreatFamily::Nuclear));
@@ -108,13 +112,13 @@ impl Inspection {
         tier(candidate) < tier(active) || detected(candidate) < detected(active)
     }
 
-    /// The highest tier that a verdict has for a nuclear reason: the nuclear score, a finding of the radiation portal, or a
-    /// portal that was missing, blind, stale or drifting.
+    /// Returns the highest tier among a verdict's nuclear reasons: the nuclear score, a radiation portal finding, or
+    /// portal evidence that is missing, inconclusive, stale or drifting.
     pub fn nuclear_tier(&self, verdict: &Verdict) -> Tier {
         self.nuclear_tier_by(Modality::Radiation, verdict)
     }
 
-    /// The same with `sensor` as the portal.
+    /// Like `nuclear_tier`, with `sensor` in place of the radiation portal.
     fn nuclear_tier_by(&self, sensor: Modality, verdict: &Verdict) -> Tier {
         let portals = self.evidence.iter().map(|one| &*one.evidence);
         let portals = portals.filter(|one| one.modality == sensor);
@@ -146,7 +150,8 @@ impl Inspection {
 }
 
 impl FindingCode {
-    /// Whether a lane notes it about the delivery of readings, so that the stored readings do not show it.
+    /// Returns whether the finding concerns the delivery of readings. The lane raises such findings, and they cannot be
+    /// reproduced from stored readings.
     pub fn is_about_delivery(self) -> bool {
         matches!(
             self,
@@ -155,12 +160,12 @@ impl FindingCode {
     }
 }
 
-/// The comparisons of a run.
+/// Aggregated comparisons of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Tally {
-    /// Containers by their tiers under the active policy and under the candidate.
+    /// Container counts by `(active tier, candidate tier)`.
     pub counts: OrdMap<(Tier, Tier), u64>,
-    /// Containers that the active policy holds as nuclear while the candidate is more lenient.
+    /// Containers for which the candidate drops or downgrades a nuclear hold.
     pub nuclear: u64,
     /// Containers that the candidate could not judge.
     pub skipped: u64,
@@ -192,22 +197,22 @@ impl Tally {
         counts.map(|(_, count)| count).sum()
     }
 
-    /// Containers that both policies judged.
+    /// Counts the containers that both policies assessed.
     pub fn containers(&self) -> u64 {
         self.count(|_, _| true)
     }
 
-    /// Containers that the active policy holds.
+    /// Counts the containers that the active policy holds.
     pub fn active_held(&self) -> u64 {
         self.count(|active, _| active > Tier::Release)
     }
 
-    /// Containers that the candidate holds.
+    /// Counts the containers that the candidate holds.
     pub fn candidate_held(&self) -> u64 {
         self.count(|_, candidate| candidate > Tier::Release)
     }
 
-    /// Containers on which the tiers differ.
+    /// Counts the containers on which the tiers differ.
     pub fn disagreed(&self) -> u64 {
         self.count(|active, candidate| active != candidate)
     }

@@ -1,13 +1,13 @@
-//! Reference results: what the port's present process did with a container during a pilot. They decide nothing.
+//! Reference results: the outcomes of the port's existing process during a pilot. They do not affect decisions.
 
 use crate::base::codec::canonical;
 use crate::base::id::InspectionNo;
 use crate::freight::equipment::EquipmentId;
 
-/// The most results in one request.
+/// The maximum number of results per request.
 pub const REFERENCE_RESULTS_MAX: usize = 1000;
 
-/// The outcome of the present process.
+/// The outcome of the port's existing process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReferenceOutcome {
     /// Released without a further check.
@@ -25,7 +25,7 @@ canonical!(enum ReferenceOutcome { 1 => Released, 2 => Stopped, 3 => Found });
 pub struct ReferenceResult {
     /// The visit, open or ended.
     pub inspection: InspectionNo,
-    /// Its container. The ledger no longer knows that of an ended visit.
+    /// The container number, which the ledger does not retain after a visit ends.
     pub equipment: EquipmentId,
     /// `None` retracts the earlier result.
     pub outcome: Option<ReferenceOutcome>,
@@ -38,7 +38,7 @@ canonical!(struct ReferenceResult { inspection, equipment, outcome });
 pub enum RowProblem {
     /// The container number is missing or malformed.
     Container,
-    /// The result is not a known word.
+    /// The outcome is not a recognised value.
     Outcome,
     /// The date is unreadable, or the order of day and month is unclear.
     Date,

@@ -1,7 +1,8 @@
-//! The scan budget: an online choice of the highest risks.
+//! The scan budget: an online algorithm that selects the highest-risk containers.
 //!
-//! A container is selected when it arrives, without knowing the rest of the day. Its risk is ranked among the recent ones, and the
-//! top share is scanned. That share follows the unspent budget, so that the total stays close to it when risks shift.
+//! Each container must be selected on arrival, before later risks are known. Its risk is ranked within a sliding
+//! window, and the top share is scanned. That share adapts to the unspent credit, so total scans stay close to the
+//! budget when risks shift.
 
 use imbl::Vector;
 
@@ -9,16 +10,16 @@ use super::{Basis, CERTAIN_PPM, SelectionPolicy};
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
-/// How many recent risks a container is ranked among.
+/// The size of the sliding window of recent risks.
 pub const WINDOW: usize = 2048;
-/// While the budget goes unspent, each container pushes this many old risks out, down to the smallest window.
+/// While credit is at its limit, each container evicts this many old risks, down to `WINDOW_MIN`.
 const FORGOTTEN_AT_ONCE: usize = 32;
 const WINDOW_MIN: usize = 64;
-/// One scan, in the unit of the credit.
+/// The cost of one scan, in credit units.
 const SCAN: i64 = CERTAIN_PPM as i64;
-/// With this much credit the share doubles.
+/// The credit at which the scanned share doubles.
 const DOUBLING: i64 = 3 * SCAN;
-/// Credit and debt beyond this are forgotten.
+/// The cap on both credit and debt.
 const CREDIT_LIMIT: i64 = 12 * SCAN;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -26,14 +27,15 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Budget {
     recent: Vector<i32>,
-    /// Millionths of a scan that were earned and not spent.
+    /// Unspent budget, in millionths of a scan.
     credit: i64,
 }
 
 canonical!(struct Budget { recent, credit });
 
 impl Budget {
-    /// The probability, in millionths, that the budget pays for a scan of this risk. It is 0 or 1 but for the risk at the boundary.
+    /// Returns the probability that a container with this risk is scanned, in millionths. It is 0 or 100 % except at
+    /// the cutoff risk.
     pub fn probability_ppm(&self, policy: &SelectionPolicy, risk: i32) -> u32 {
         let rest = i64::from(CERTAIN_PPM.saturating_sub(policy.random_ppm()));
         let for_risk = i64::from(policy.budget_ppm.saturating_sub(policy.random_ppm()));
@@ -51,7 +53,7 @@ impl Budget {
         u32::try_from(((share * all - above * SCAN) / equal).clamp(0, SCAN)).unwrap_or(0)
     }
 
-    /// Counts a new container, which earns its share of the budget. A mandatory selection does not compete for it.
+    /// Records a new container and credits its share of the budget. Mandatory selections are excluded from the ranking.
     pub fn count(&mut self, policy: &SelectionPolicy, risk: i32, basis: Option<Basis>) {
         if basis != Some(Basis::Mandatory) {
             self.recent.push_back(risk);
@@ -69,7 +71,7 @@ impl Budget {
         self.spend(basis);
     }
 
-    /// Pays for the scan of a container that was counted before.
+    /// Charges the budget for the scan of an already counted container.
     pub fn spend(&mut self, basis: Option<Basis>) {
         if matches!(basis, Some(Basis::Random | Basis::Risk)) {
             self.credit = (self.credit - SCAN).max(-CREDIT_LIMIT);
@@ -77,27 +79,27 @@ impl Budget {
     }
 }
 
-/// The selections of one day under a selective policy, without exercises.
+/// Daily selection counts under a selective policy, excluding exercises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Day {
     /// Midnight UTC.
     pub start: Timestamp,
-    /// Containers that had their draw.
+    /// Containers that took part in the draw.
     pub containers: u64,
-    /// The budget that they earned, in millionths of a scan.
+    /// The accrued budget, in millionths of a scan.
     pub budget_ppm: u64,
-    /// Those that were drawn at random.
+    /// Containers selected at random.
     pub random: u64,
-    /// Those that the budget went to.
+    /// Containers selected by risk within the budget.
     pub risk: u64,
-    /// Those that are scanned or examined on top of the budget.
+    /// Containers scanned or examined on top of the budget.
     pub mandatory: u64,
 }
 
 canonical!(struct Day { start, containers, budget_ppm, random, risk, mandatory });
 
 impl Day {
-    /// The empty day that a time is in.
+    /// Returns zeroed counts for the day that contains `at`.
     pub fn of(at: Timestamp) -> Self {
         Self {
             start: Timestamp(at.0 - at.0 % DAY_MS),
@@ -131,7 +133,7 @@ mod tests {
         u32::from_be_bytes(std::array::from_fn(|at| digest[at])) % CERTAIN_PPM
     }
 
-    /// The risks that the budget went to, and the number of all scans.
+    /// Returns the risks of the containers selected by risk, and the total number of scans.
     fn day(budget_ppm: u32, risk_of: fn(u32) -> i32) -> (Vec<i32>, u32) {
         let (policy, mut budget) = (SelectionPolicy::with_budget(budget_ppm), Budget::default());
         let (mut chosen, mut scans) = (Vec::new(), 0);

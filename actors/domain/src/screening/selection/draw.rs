@@ -1,7 +1,7 @@
 //! The verifiable random draw: ECVRF-EDWARDS25519-SHA512-TAI of RFC 9381.
 //!
-//! A key and an input have exactly one output. Without the secret key nobody can predict it, and with the public key anybody can
-//! check it.
+//! Each key and input yield exactly one output, which is unpredictable without the secret key and verifiable with the
+//! public key.
 
 use std::fmt;
 
@@ -32,7 +32,7 @@ impl fmt::Debug for SecretKey {
 }
 
 impl SecretKey {
-    /// Its public key, derived as in RFC 8032.
+    /// Derives the public key as in RFC 8032.
     pub fn public(&self) -> PublicKey {
         let hash = Sha512::digest(self.0);
         EdwardsPoint::mul_base_clamped(std::array::from_fn(|at| hash[at]))
@@ -40,7 +40,7 @@ impl SecretKey {
             .0
     }
 
-    /// The proof for an input.
+    /// Computes the proof for `input`.
     pub fn prove(&self, input: &[u8]) -> Proof {
         let key = EdVrfEdwards25519TaiSecretKey::from_slice(&self.0).expect("any 32 bytes are a key");
         let proof = key
@@ -50,17 +50,17 @@ impl SecretKey {
     }
 }
 
-/// Whether bytes are a valid public key, and not of small order.
+/// Returns whether `key` is a valid public key that is not of small order.
 pub fn is_public_key(key: &PublicKey) -> bool {
     EdVrfEdwards25519TaiPublicKey::from_slice(key).is_ok()
 }
 
-/// The input of the draw for a visit, `alpha` in RFC 9381. It has nothing that an amendment can change.
+/// Returns the VRF input for a visit (`alpha` in RFC 9381). Amendments cannot change it.
 pub fn input(equipment: &EquipmentId, visit: InspectionNo) -> Vec<u8> {
     format!("portcullis.draw.v1 {equipment} {}", visit.0).into_bytes()
 }
 
-/// The output, `beta` in RFC 9381, if the proof is valid.
+/// Verifies the proof and returns the VRF output (`beta` in RFC 9381).
 pub fn verify(key: &PublicKey, input: &[u8], proof: &Proof) -> Option<[u8; 64]> {
     let decoded = EdVrfProof::decode_pi(proof).ok()?;
     // The library reduces the scalar, which section 5.4.4 of the RFC forbids.
@@ -76,20 +76,21 @@ pub fn verify(key: &PublicKey, input: &[u8], proof: &Proof) -> Option<[u8; 64]> 
 pub struct Draw {
     /// The key that was active.
     pub key: PublicKey,
-    /// The inspection that it was made for: an earlier one, if the container was withdrawn and announced again.
+    /// The inspection that the draw was made for. This is the original inspection if the container was withdrawn and
+    /// announced again.
     pub visit: InspectionNo,
     /// The proof.
     pub proof: Proof,
-    /// Decides the random samples: bytes 0 to 7 of the output, big-endian, modulo a million.
+    /// The random value for sampling: bytes 0 to 7 of the output, big-endian, modulo one million.
     pub lot: u32,
-    /// Decides between equal risks: bytes 8 to 15, likewise.
+    /// The tie-breaker for equal risks, derived in the same way from bytes 8 to 15.
     pub tie: u32,
 }
 
 canonical!(struct Draw { key, visit, proof, lot, tie });
 
 impl Draw {
-    /// The draw that a proof gives, if the proof is valid.
+    /// Derives the draw from a proof. Returns `None` if the proof is invalid.
     pub fn verified(key: PublicKey, equipment: &EquipmentId, visit: InspectionNo, proof: Proof) -> Option<Self> {
         let output = verify(&key, &input(equipment, visit), &proof)?;
         let uniform = |start: usize| {
@@ -106,7 +107,8 @@ impl Draw {
     }
 }
 
-/// The random sample that a lot falls into. A container that is drawn for an examination is scanned as well.
+/// Returns the channel that the random value `lot` selects, if any. A container drawn for an examination is also
+/// scanned.
 pub fn sample(policy: &SelectionPolicy, lot: u32) -> Option<Channel> {
     if lot < policy.random_examination_ppm {
         Some(Channel::Examination)

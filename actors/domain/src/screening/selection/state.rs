@@ -14,34 +14,34 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Requirement, Scope, Tier};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-/// What targeting knows about an inspection. It is empty before cluster version 3.
+/// An inspection's targeting state. Empty before cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Targeting {
-    /// Its selection; none while that is pending, or if nothing was selective when it was queued.
+    /// `None` while the selection is pending, or if no selection criteria applied when the container was queued.
     pub selection: Option<Arc<Selection>>,
     /// The entry and the time of the latest selection or hold.
     pub selected: Option<(EntryNo, Timestamp)>,
-    /// The manifest was weighed again after the selection.
+    /// The manifest was rescored after the selection.
     pub stale: bool,
-    /// The hold on its container.
+    /// The hold on the container.
     pub hold: Option<Arc<Hold>>,
-    /// No officer has released it since it was selected for a document check.
+    /// The container was selected for a document check, and no officer has released it since.
     pub review_due: bool,
-    /// No examination was recorded since it was selected for one.
+    /// The container was selected for an examination, and none has been recorded since.
     pub examination_due: bool,
     /// Two officers have waived controls.
     pub waived: bool,
     /// The waived controls. They apply again if the declaration changes.
     pub(crate) suspended: Controls,
-    /// Examination records and their corrections, oldest first. The last one counts.
+    /// Examination records and their corrections, oldest first. The last record is authoritative.
     pub examinations: Vec<Arc<ExaminationRecord>>,
-    /// Commitments to the photos of its examinations.
+    /// Commitments to the examination photos.
     pub photos: Vec<Digest>,
     /// Officers' notes and marks, oldest first.
     pub notes: Vec<Note>,
     /// The watch-list hits that were dismissed.
     pub dismissed: Vec<Digest>,
-    /// What was required at the conclusion, which so re-derives after later changes.
+    /// A snapshot of the requirements, so that the conclusion stays reproducible after later changes.
     concluded_under: Option<Arc<Demands>>,
 }
 
@@ -50,7 +50,7 @@ canonical!(struct Targeting {
     dismissed, concluded_under, notes
 });
 
-/// What targeting adds to the policy for a conclusion.
+/// The requirements that targeting adds to the policy for a conclusion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Demands {
     /// The outstanding controls; `sensors` includes the passive ones.
@@ -61,12 +61,12 @@ struct Demands {
 canonical!(struct Demands { controls, hold });
 
 impl Targeting {
-    /// The channel; none without a selection.
+    /// Returns the selected channel, if there is a selection.
     pub fn channel(&self) -> Option<Channel> {
         self.selection.as_ref().map(|selection| selection.channel())
     }
 
-    /// Whether the latest examination record found something; none without a record.
+    /// Returns whether the latest examination found something, or `None` if none is recorded.
     pub fn found(&self) -> Option<bool> {
         let record = self.examinations.last()?;
         Some(!record.examination.finds.is_empty())
@@ -106,7 +106,7 @@ impl Inspection {
         }
     }
 
-    /// The policy with the evidence that this container's channel requires (P7).
+    /// Returns `policy` with its required evidence adjusted to this container's channel (P7).
     pub fn policy_for<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
         let controls = match self.demands() {
             Some(Demands { controls, .. }) if !controls.scan || !controls.sensors.is_empty() => controls,
@@ -131,7 +131,7 @@ impl Inspection {
         ] {
             if due {
                 verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
-                // Evidence of the same tier comes first: it tells the officer where to look.
+                // Evidence-based reasons of the same tier come first, because they show the officer where to look.
                 let at = verdict.reasons.partition_point(|reason| reason.tier() >= tier);
                 verdict.reasons.insert(at, Reason::Found { code, tier });
                 verdict.tier = verdict.tier.max(tier);
@@ -140,7 +140,7 @@ impl Inspection {
         verdict
     }
 
-    /// Whether only its selection, a hold or a scan has put it where it is: no lane and no officer has dealt with it.
+    /// Returns whether the stage results solely from the selection, a hold or a scan, with no lane or officer involved.
     pub fn is_on_documents(&self) -> bool {
         (self.targeting.selection.is_some() || self.is_unannounced())
             && matches!(self.stage, Stage::Released | Stage::UnderReview | Stage::Held)
@@ -150,10 +150,12 @@ impl Inspection {
             && self.targeting.examinations.is_empty()
     }
 
-    /// The probability, in millionths, that this container was going to be examined: the weight of its outcome is the inverse.
+    /// Returns this container's probability of being examined, in millionths, for inverse probability weighting of its
+    /// outcome.
     ///
-    /// A container that its scan holds is examined whenever it is scanned. That an officer refers one after a review is taken as
-    /// certain, too, which is an approximation. Only the random sample gives estimates without such an assumption.
+    /// A container held because of its scan would be examined whenever scanned. As an approximation, an officer's
+    /// referral after a review is also treated as certain. Only the random sample gives estimates free of such
+    /// assumptions.
     pub fn examination_ppm(&self) -> u32 {
         let Some(selection) = &self.targeting.selection else {
             return CERTAIN_PPM;
@@ -176,7 +178,7 @@ impl Inspection {
                 }
             )
         };
-        // A radiation alarm does not depend on the selection where every container passes a portal.
+        // If every container passes a portal, a radiation alarm is independent of the selection.
         let mut reasons = self.conclusion.iter().flat_map(|one| &one.verdict.reasons);
         if selection.passive.contains(&Modality::Radiation) && reasons.any(nuclear) {
             return CERTAIN_PPM;
@@ -191,7 +193,7 @@ impl Inspection {
 }
 
 impl Verdict {
-    /// The verdict of the evidence alone, without holds and outstanding controls.
+    /// Returns the verdict on the evidence alone, without holds and outstanding controls.
     #[must_use]
     pub fn without_outstanding(&self) -> Self {
         use FindingCode::{OnHold, ReleaseBlocked, SelectedForCheck, SelectedForExamination};
@@ -213,7 +215,8 @@ impl Verdict {
     }
 }
 
-/// The requirement for a sensor that a selection names: the policy's terms for it, or else a review if it is missing.
+/// Builds the requirement for a selected sensor from the policy's settings. If the policy has none, missing evidence
+/// leads to a review.
 fn requirement(policy: &Policy, modality: Modality) -> Requirement {
     let known = policy.required.iter().find(|one| one.modality == modality);
     Requirement {

@@ -35,7 +35,7 @@ fn invalid(why: InvalidCondition) -> CodecError {
     }
 }
 
-/// The bytes of a tree whose depth has been checked.
+/// Encodes a tree. The caller must have checked its depth.
 pub(super) fn tree_bytes(expr: &Expr) -> Vec<u8> {
     let mut out = Vec::new();
     put(expr, &mut out);

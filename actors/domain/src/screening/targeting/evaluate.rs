@@ -17,9 +17,8 @@ use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::{BillNo, Routing, search_key};
 use crate::screening::inspection::Inspection;
 
-/// The most steps of one evaluation. Each node costs one step, and so does each 32 bytes of text and each seal compared.
+/// The step budget of one evaluation. Each node, each 32 bytes of text and each seal comparison costs one step.
 pub const STEPS_MAX: usize = 1_000_000;
-/// Bytes of text that one step pays for.
 const BYTES_PER_STEP: usize = 32;
 
 /// The result of a condition for one inspection.
@@ -91,7 +90,8 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
     }
 }
 
-/// The combined routing with the vessel and ports of each single document in their place. A rule matches if it does for any.
+/// Returns a variant of the combined routing for each document with a different vessel or ports. A rule matches if it
+/// matches any variant.
 fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
     let mut all = Vec::new();
     for document in inspection.detailed_documents() {
@@ -107,7 +107,8 @@ fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
     all
 }
 
-/// The declared load with the goods of each further document added. A plan has only words, so those describe a declared item.
+/// Returns variants of the manifest, each extended with the goods of one other document. Plans contain only
+/// descriptions, so their other item fields are copied from the first declared item.
 fn other_loads(inspection: &Inspection) -> Vec<Manifest> {
     let declared = &inspection.manifest;
     let with = |document: &PackedManifest| {
@@ -208,7 +209,7 @@ impl<'a> Evaluator<'a> {
                 let tests = goods.iter().map(|item| (&**predicate, Some(item)));
                 let decisive = *quantifier == Quantifier::Exists;
                 let value = self.until(decisive, tests)?;
-                // A plan lists dangerous goods at most, and says nothing of the rest.
+                // A plan lists only dangerous goods, if any, so its goods list is incomplete.
                 let partial = !self.manifest.empty && DocumentKind::of(self.manifest) == DocumentKind::Plan;
                 if partial && value != Value::Bool(decisive) {
                     return Err(Unknown::GoodsMissing);
@@ -307,7 +308,7 @@ impl<'a> Evaluator<'a> {
         value.ok_or(Unknown::Missing(field))
     }
 
-    /// A code in capitals, with only the characters that `keep` accepts, so that `cn` or `8507.60` does not evade a rule.
+    /// Uppercases a code and drops the characters that `keep` rejects, so that `cn` or `8507.60` cannot evade a rule.
     fn code(&mut self, declared: Option<&'a str>, keep: fn(&char) -> bool) -> Result<Option<Value<'a>>, Unknown> {
         let declared = declared.unwrap_or_default();
         self.spend(declared.len() / BYTES_PER_STEP)?;
@@ -319,7 +320,7 @@ impl<'a> Evaluator<'a> {
     }
 }
 
-/// Manifests store a missing text as an empty one.
+/// Returns `None` for an empty string, which manifests use for missing text.
 fn text(declared: &str) -> Option<Value<'_>> {
     (!declared.is_empty()).then(|| Value::String(declared.into()))
 }

@@ -20,7 +20,7 @@ pub enum Type {
 }
 
 impl Type {
-    /// Its name in CEL.
+    /// Returns the type's name in CEL.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Bool => "bool",
@@ -126,7 +126,7 @@ impl BinaryOp {
 pub enum Quantifier {
     /// At least one.
     Exists,
-    /// Every one.
+    /// All items.
     All,
 }
 
@@ -168,7 +168,7 @@ pub enum Expr {
 }
 
 impl Expr {
-    /// The cluster version from which programs can read it.
+    /// Returns the lowest cluster version that supports this expression.
     pub(super) fn since(&self) -> Version {
         let newest = match self {
             Self::Field(field) | Self::Has(field) => field.is_of_routing().then_some(Version::V4),

@@ -19,7 +19,8 @@ macro_rules! fields {
             /// Every field, in order of its tag.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// The stable name. Fields of a goods item start with `item.`; a rule writes its loop variable there.
+            /// Returns the stable name. Goods item fields start with `item.`, which a rule replaces with its loop
+            /// variable.
             pub fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name,)* }
             }
@@ -29,7 +30,7 @@ macro_rules! fields {
                 match self { $(Self::$variant => Type::$type,)* }
             }
 
-            /// What it holds, in one sentence.
+            /// Returns a one-sentence description.
             pub fn description(self) -> &'static str {
                 match self { $(Self::$variant => $doc,)* }
             }
@@ -64,17 +65,17 @@ fields! {
 }
 
 impl Field {
-    /// Whether it belongs to a goods item, and so needs a loop over the goods.
+    /// Returns whether the field belongs to a goods item, and so is valid only in a loop over the goods.
     pub fn is_of_item(self) -> bool {
         self.name().starts_with("item.")
     }
 
-    /// Whether it is about the container's way, which needs cluster version 4.
+    /// Returns whether this is a routing field. These require cluster version 4.
     pub(super) fn is_of_routing(self) -> bool {
         (Self::Direction..=Self::DischargePort).contains(&self)
     }
 
-    /// Whether a declaration can leave it out.
+    /// Returns whether a declaration may omit the field.
     pub fn is_optional(self) -> bool {
         !matches!(self, Self::Number | Self::Terminal | Self::Empty)
     }

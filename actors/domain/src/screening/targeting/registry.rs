@@ -1,4 +1,4 @@
-//! What the ledger keeps for targeting: rules, watch lists, the key of the draw, and requests for four-eyes approval.
+//! The ledger's targeting records: rules, watch lists, the draw key and four-eyes approval requests.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,12 +11,12 @@ use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Channel, Controls};
 use crate::sensing::evidence::Modality;
 
-/// The most rules that are neither retired nor expired.
+/// The maximum number of rules that are neither retired nor expired.
 pub const ACTIVE_RULES_MAX: usize = 200;
-/// The most watch lists.
+/// The maximum number of watch lists.
 pub const LISTS_MAX: usize = 32;
 
-/// A targeting rule as it was added.
+/// The definition of a targeting rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleSpec {
     /// Unique among the rules that are neither retired nor expired.
@@ -27,17 +27,17 @@ pub struct RuleSpec {
     pub condition: Condition,
     /// The control for a match; not [`Channel::Release`].
     pub action: Channel,
-    /// Further sensors. With any, a match is scanned, whatever the action.
+    /// Additional sensors. If not empty, matching containers are scanned regardless of `action`.
     pub sensors: Vec<Modality>,
-    /// A container for which the rule has no result gets a document check.
+    /// Whether an unknown result triggers a document check.
     pub review_unknown: bool,
-    /// The person who is responsible for it.
+    /// The person responsible for the rule.
     pub owner: Principal,
-    /// It applies from this time on.
+    /// The start of the validity period, inclusive.
     pub from: Option<Timestamp>,
-    /// It applies before this time.
+    /// The end of the validity period, exclusive.
     pub until: Option<Timestamp>,
-    /// The commitment to its reason and its instructions for the officer.
+    /// The commitment to the rule's reason and instructions for officers.
     pub note: Digest,
 }
 
@@ -56,34 +56,34 @@ impl RuleSpec {
     }
 }
 
-/// A rule and its results.
+/// A rule and its hit statistics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleRecord {
     /// The rule.
     pub spec: Arc<RuleSpec>,
-    /// Who added it.
+    /// The principal who added the rule.
     pub by: Principal,
     /// When it was added.
     pub at: Timestamp,
     /// When it was retired.
     pub retired: Option<Timestamp>,
-    /// The inspections that it matched, without exercises.
+    /// The number of matched inspections, excluding exercises.
     pub hits: u64,
-    /// Those of them that have an examination record.
+    /// The number of hits with an examination record.
     pub examined: u64,
-    /// Those of them in which something was found.
+    /// The number of examined hits with a find.
     pub finds: u64,
 }
 
 canonical!(struct RuleRecord { spec, by, at, retired, hits, examined, finds });
 
 impl RuleRecord {
-    /// Whether it is retired or has expired.
+    /// Returns whether the rule is retired or expired.
     pub fn has_ended(&self, now: Timestamp) -> bool {
         self.retired.is_some() || self.spec.until.is_some_and(|until| until <= now)
     }
 
-    /// Whether it applies at this time.
+    /// Returns whether the rule applies at `now`.
     pub fn is_active(&self, now: Timestamp) -> bool {
         !self.has_ended(now) && self.spec.from.is_none_or(|from| from <= now)
     }
@@ -96,11 +96,11 @@ pub struct ListVersion {
     pub name: ListName,
     /// The digest of its files.
     pub version: Digest,
-    /// The commitment to the record that has the files.
+    /// The commitment to the record that contains the files.
     pub record: Digest,
     /// The number of entries.
     pub entries: u32,
-    /// After this many days without an import it is stale.
+    /// The list becomes stale after this many days without an import.
     pub max_age_days: u32,
 }
 
@@ -111,7 +111,7 @@ canonical!(struct ListVersion { name, version, record, entries, max_age_days });
 pub struct WatchList {
     /// The version.
     pub list: ListVersion,
-    /// Who imported it.
+    /// The principal who imported the list.
     pub by: Principal,
     /// When it was imported.
     pub at: Timestamp,
@@ -120,7 +120,7 @@ pub struct WatchList {
 canonical!(struct WatchList { list, by, at });
 
 impl WatchList {
-    /// Whether it is older than its maximum age.
+    /// Returns whether the list has exceeded its maximum age.
     pub fn is_stale(&self, now: Timestamp) -> bool {
         now.millis_since(self.at) > u64::from(self.list.max_age_days) * 24 * 3600 * 1000
     }
@@ -131,7 +131,7 @@ impl WatchList {
 pub struct DrawKey {
     /// The public key.
     pub public: PublicKey,
-    /// The commitment to the record that has the secret key.
+    /// The commitment to the record that contains the secret key.
     pub secret: Digest,
     /// The log entry that published it.
     pub entry: EntryNo,
@@ -139,7 +139,7 @@ pub struct DrawKey {
 
 canonical!(struct DrawKey { public, secret, entry });
 
-/// An action that takes two officers.
+/// An action that requires four-eyes approval.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Action {
     /// Drops the controls that a container is selected for.
@@ -147,7 +147,7 @@ pub enum Action {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// Lifts a hold. A container that is already held then still needs an officer's release.
+    /// Lifts a hold order. A container already in the `Held` stage still needs an officer's release.
     LiftHold {
         /// The container.
         equipment: EquipmentId,
@@ -174,7 +174,7 @@ canonical!(enum Action {
 });
 
 impl Action {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Waive { .. } => "waive",

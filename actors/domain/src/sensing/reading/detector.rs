@@ -1,8 +1,8 @@
 //! Type, resolution and energy windows of a gamma detector.
 
-/// The most detectors of one radiation sample.
+/// The maximum number of detectors per radiation sample.
 pub const DETECTORS_MAX: usize = 64;
-/// The most energy windows of one detector.
+/// The maximum number of energy windows per detector.
 pub const WINDOWS_MAX: usize = 32;
 
 /// The sensitive material of a gamma detector.
@@ -22,20 +22,20 @@ pub enum DetectorMaterial {
     HpGe,
 }
 
-/// A detector as its device or file declares it.
+/// Detector properties declared by the device or file.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub struct DetectorDescription {
     /// Its material, if declared.
     pub material: Option<DetectorMaterial>,
-    /// Full width at half maximum of the 662 keV peak, keV, if declared.
+    /// Full width at half maximum of the 662 keV peak, in keV, if declared.
     pub fwhm_662_kev: Option<f64>,
 }
 
 /// Counts in one range of energies.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct EnergyWindow {
-    /// Lower and upper edge, keV, if declared.
+    /// Lower and upper edge, in keV, if declared.
     pub range_kev: Option<(f64, f64)>,
-    /// Counts in the slice.
+    /// Counts during the sample's time slice.
     pub counts: u64,
 }

@@ -1,123 +1,122 @@
-//! Transmission images of a container, strip by strip, and what a vendor's recognition found in them.
+//! X-ray transmission image strips and vendors' automatic threat recognition reports.
 
-/// The most samples of one strip: pixels times energies. Two bytes each, so that a strip stays below the limit of a
-/// reading, 1 MiB; a whole pass has the limit of what is kept of one sensor.
+/// The maximum number of samples (pixels times energies) per strip. At two bytes each, a strip fits the 1 MiB reading
+/// limit. A whole pass is bounded by the per-sensor storage limit.
 pub const STRIP_SAMPLES_MAX: usize = 500_000;
-/// The most rows of a strip.
+/// The maximum number of rows per strip.
 pub const STRIP_ROWS_MAX: u32 = 4_096;
-/// The most energies of a strip.
+/// The maximum number of beam energies per strip.
 pub const STRIP_ENERGIES_MAX: usize = 2;
-/// The value of a corrected pixel with nothing in the beam. Below the largest 16-bit value, so that noise around it is not
-/// clipped.
+/// The corrected pixel value of an unobstructed beam. Leaves headroom below `u16::MAX` so that noise is not clipped.
 pub const TRANSMISSION_FULL: u16 = 60_000;
-/// The most objects of one threat report.
+/// The maximum number of objects per threat report.
 pub const THREAT_OBJECTS_MAX: usize = 64;
 
-/// A run of columns of a transmission image.
+/// Consecutive columns of a transmission image.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ImageStrip {
-    /// Position of its first column in the whole image, from 0.
+    /// Zero-based index of the strip's first column in the whole image.
     pub first_column: u32,
-    /// Columns of the whole image, if the scanner knows; else the image ends where the pass ends.
+    /// Width of the whole image, if known in advance. Otherwise the image ends with the pass.
     pub columns_planned: Option<u32>,
     /// Columns of this strip.
     pub width: u32,
     /// Rows, top first.
     pub height: u32,
-    /// Distance of two columns at the object plane (the middle of the container), micrometres.
+    /// Column pitch at the object plane (the middle of the container), in micrometres.
     pub column_um: u32,
-    /// Distance of two rows at the object plane, micrometres.
+    /// Row pitch at the object plane, in micrometres.
     pub row_um: u32,
-    /// The rows from the roof to the floor of the container, if the scanner knows them.
+    /// The rows from the roof to the floor of the container, if known.
     pub container_rows: Option<RowRange>,
-    /// One image for each energy, lowest first: 1 or 2.
+    /// One image per beam energy (1 or 2), lowest energy first.
     pub energies: Vec<EnergyImage>,
 }
 
-/// Rows of an image: from the first to before the end.
+/// A half-open range of image rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RowRange {
     /// The first row.
     pub first: u32,
-    /// One behind the last row.
+    /// The exclusive end.
     pub end: u32,
 }
 
 /// A strip at one energy of the beam.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct EnergyImage {
-    /// Highest energy of the beam, keV: 6000 for a beam of 6 MV.
+    /// The beam's endpoint energy, in keV: 6000 for a 6 MV beam.
     pub endpoint_kev: u32,
-    /// How raw pixels become transmission. None for pixels that the scanner has corrected: 0 is dark and
-    /// [`TRANSMISSION_FULL`] is open beam.
+    /// Calibration data for converting raw pixels to transmission. `None` if the scanner has already corrected the
+    /// pixels, so that 0 is dark and [`TRANSMISSION_FULL`] is open beam.
     pub references: Option<References>,
-    /// Column after column, each from top to bottom: width times height.
+    /// `width * height` pixels in column-major order, top to bottom.
     pub pixels: Vec<u16>,
 }
 
-/// What the detectors read without a beam and with nothing in it, row by row.
+/// Dark-field and flat-field calibration values for each detector row.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct References {
     /// Beam off, one value for each row.
     pub dark: Vec<u16>,
-    /// Beam on and nothing in it, one value for each row.
+    /// Unobstructed beam, one value for each row.
     pub air: Vec<u16>,
 }
 
-/// What a recognition algorithm of a third party found in the image, with the meaning of a DICOS threat detection report
-/// (NEMA IIC 1) of type Machine.
+/// A third-party algorithm's result for an image. Follows the semantics of a DICOS threat detection report (NEMA IIC 1)
+/// of type Machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ThreatReport {
-    /// Who made the algorithm.
+    /// The algorithm's vendor.
     pub maker: String,
-    /// Its name.
+    /// The algorithm's name.
     pub algorithm: String,
-    /// Its version.
+    /// The algorithm's version.
     pub version: String,
-    /// What it decided about the whole image.
+    /// The decision for the whole image.
     pub decision: AlarmDecision,
-    /// Why it broke off, if it did.
+    /// The reason the analysis was aborted, if any.
     pub abort: Option<String>,
-    /// Share of images with a threat in the set that its probabilities were calibrated on, millionths, if stated.
+    /// The threat prevalence among the images used to calibrate the probabilities, in parts per million, if reported.
     pub test_prevalence_ppm: Option<u32>,
-    /// What it found.
+    /// The detected objects.
     pub objects: Vec<ThreatObject>,
 }
 
 /// The decision about a whole image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AlarmDecision {
-    /// A threat.
+    /// A threat was detected.
     Alarm,
-    /// None.
+    /// No threat was detected.
     Clear,
-    /// It cannot say.
+    /// The result is inconclusive.
     Unknown,
 }
 
 /// One object of a report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ThreatObject {
-    /// Whether it is taken for a threat.
+    /// The threat classification.
     pub flag: ThreatFlag,
-    /// What kind of threat.
+    /// The kind of threat.
     pub category: ThreatCategory,
-    /// Whether the algorithm could look at it.
+    /// Whether the algorithm could assess the object.
     pub ability: AbilityAssessment,
-    /// That it is a threat, millionths; none if not given.
+    /// The threat probability, in parts per million, if reported.
     pub probability_ppm: Option<u32>,
-    /// Where it is, if stated.
+    /// The location in the image, if reported.
     pub bounds: Option<BoundingBox>,
 }
 
-/// Whether an object is taken for a threat.
+/// An object's threat classification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ThreatFlag {
-    /// Beyond doubt.
+    /// Certainly a threat.
     HighThreat,
-    /// Yes.
+    /// A threat.
     Threat,
-    /// No.
+    /// Not a threat.
     NoThreat,
     /// Not known.
     Unknown,
@@ -130,38 +129,38 @@ pub enum ThreatCategory {
     Explosive,
     /// Weapons and other prohibited items.
     ProhibitedItem,
-    /// Smuggled goods, drugs above all.
+    /// Smuggled goods, mainly drugs.
     Contraband,
     /// Drugs as pharmaceutical goods.
     Pharmaceutical,
     /// People.
     Person,
-    /// Something that does not belong to what is around it.
+    /// An object that differs from its surroundings.
     Anomaly,
-    /// Another, or none given.
+    /// Other or unspecified.
     Other,
 }
 
-/// Whether the algorithm could look at an object.
+/// Whether the algorithm could assess an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AbilityAssessment {
-    /// Nothing was in the way.
+    /// The view was unobstructed.
     NoInterference,
-    /// Something shields it.
+    /// The object is shielded.
     Shield,
     /// Not assessed.
     Unknown,
 }
 
-/// A rectangle of the image, in pixels of its strips.
+/// A rectangle in the image, in pixels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BoundingBox {
-    /// Its first column.
+    /// The first column.
     pub column: u32,
-    /// Its first row.
+    /// The first row.
     pub row: u32,
-    /// Columns.
+    /// The number of columns.
     pub width: u32,
-    /// Rows.
+    /// The number of rows.
     pub height: u32,
 }

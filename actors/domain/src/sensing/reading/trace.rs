@@ -1,10 +1,10 @@
 //! Trace detection: ion mobility spectra of a swab, and the alarms of the instrument.
 
-/// The most points of one spectrum.
+/// The maximum number of points per spectrum.
 pub const DRIFT_POINTS_MAX: usize = 16_384;
-/// The most ions of one calibration.
+/// The maximum number of ions per calibration.
 pub const CALIBRATED_IONS_MAX: usize = 64;
-/// The most alarms of one reading.
+/// The maximum number of alarms per reading.
 pub const TRACE_ALARMS_MAX: usize = 32;
 
 /// One analysis of a swab.
@@ -12,46 +12,46 @@ pub const TRACE_ALARMS_MAX: usize = 32;
 pub struct IonMobility {
     /// Id of the swab.
     pub swab: String,
-    /// What was analysed.
+    /// Whether the swab is a sample or a blank.
     pub purpose: SwabPurpose,
-    /// Which ions were collected.
+    /// The polarity of the collected ions.
     pub polarity: Polarity,
-    /// The spectrum, if the instrument gives it.
+    /// The spectrum, if the instrument provides it.
     pub spectrum: Option<DriftSpectrum>,
-    /// What the instrument itself raised.
+    /// The instrument's own alarms.
     pub alarms: Vec<TraceAlarm>,
 }
 
-/// What was analysed.
+/// The purpose of a swab.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SwabPurpose {
-    /// A swab that was drawn over the container.
+    /// A swab wiped over the container.
     Sample,
-    /// A clean swab, to see what the instrument itself carries.
+    /// A clean swab that checks the instrument for contamination.
     Blank,
 }
 
-/// Sign of the ions.
+/// Ion polarity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Polarity {
-    /// Positive ions, as most narcotics make.
+    /// Positive ions, typical of narcotics.
     Positive,
-    /// Negative ions, as most explosives make.
+    /// Negative ions, typical of explosives.
     Negative,
 }
 
 /// Ion current over drift time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DriftSpectrum {
-    /// Drift time of the first point, nanoseconds.
+    /// Drift time of the first point, in nanoseconds.
     pub start_ns: u64,
-    /// Distance of two points, nanoseconds.
+    /// Interval between points, in nanoseconds.
     pub step_ns: u32,
-    /// Ion current of each point, units of the instrument.
+    /// Ion current at each point, in instrument-specific units.
     pub intensities: Vec<u32>,
-    /// The value that the instrument cannot exceed, if it states one.
+    /// The saturation level, if reported.
     pub full_scale: Option<u32>,
-    /// The known ion that drift times are compared with; none if the instrument adds none.
+    /// The reference ion for drift times, if the instrument adds one.
     pub calibrant: Option<Calibrant>,
     /// The mobilities that this device measured for reference standards, in this polarity; empty if it is uncalibrated.
     pub calibration: Vec<CalibratedIon>,
@@ -62,30 +62,30 @@ pub struct DriftSpectrum {
 pub struct CalibratedIon {
     /// The substance.
     pub substance: String,
-    /// Its reduced mobility on the scale of the calibrant, 10^-4 cm²/(V s).
+    /// Reduced mobility on the calibrant's scale, in 10^-4 cm²/(V s).
     pub reduced_mobility: u32,
 }
 
 /// An ion of known mobility in the same spectrum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Calibrant {
-    /// Its name.
+    /// The calibrant's name.
     pub name: String,
-    /// Its reduced mobility, 10^-4 cm²/(V s).
+    /// Reduced mobility, in 10^-4 cm²/(V s).
     pub reduced_mobility: u32,
-    /// Where the instrument expects it, drift time in nanoseconds.
+    /// The expected drift time, in nanoseconds.
     pub expected_ns: u64,
 }
 
 /// An alarm of the instrument.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TraceAlarm {
-    /// The substance, as the vendor calls it.
+    /// The vendor's name for the substance.
     pub substance: String,
-    /// The vendor's channel that raised it.
+    /// The vendor's channel that raised the alarm.
     pub channel: String,
-    /// Of a million swabs with the substance, how many raise it, if stated.
+    /// The true positive rate, in parts per million, if reported.
     pub true_alarm_ppm: Option<u32>,
-    /// Of a million swabs without it, how many raise it, if stated.
+    /// The false positive rate, in parts per million, if reported.
     pub false_alarm_ppm: Option<u32>,
 }

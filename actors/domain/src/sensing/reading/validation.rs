@@ -31,7 +31,7 @@ impl Untaken {
     }
 }
 
-/// An attached device, as its lane knows it.
+/// The lane's state for an attached device.
 #[derive(Debug, Clone, Copy)]
 pub struct Sender<'a> {
     /// Its id.
@@ -48,7 +48,7 @@ impl Sender<'_> {
     /// Checks that a reading belongs to this device and is newer than all seen so far.
     ///
     /// # Errors
-    /// If it belongs to another device or boot, or is a replay.
+    /// Fails if the reading is from another device or boot, or is a replay.
     pub fn check_new(&self, header: &ReadingHeader) -> Result<(), Untaken> {
         if header.device != *self.device {
             let detail = format!("it is of {}, this is {}", header.device, self.device);
@@ -77,7 +77,7 @@ impl Sender<'_> {
     /// Checks that the device is configured for the reading's modality.
     ///
     /// # Errors
-    /// If it is a controller, or a sensor of another modality.
+    /// Fails if the device is a controller, or a sensor of another modality.
     pub fn check_kind(&self, reading: &Reading) -> Result<(), Untaken> {
         let DeviceKind::Sensor(modality) = self.kind else {
             let detail = format!("{} controls the lane and measures nothing", self.device);
@@ -96,9 +96,9 @@ impl Sender<'_> {
 pub struct CaptureTimes {
     /// When the current pass began; `None` between passes.
     pub began: Option<Timestamp>,
-    /// Now.
+    /// The current time.
     pub now: Timestamp,
-    /// The allowed clock skew: [`CAPTURE_OFF_MAX_MS`], or more where the port's clock outruns messages.
+    /// The allowed clock skew: [`CAPTURE_SKEW_MAX_MS`], or more if an accelerated port clock magnifies message latency.
     pub off_max_ms: u64,
 }
 
@@ -106,7 +106,7 @@ impl CaptureTimes {
     /// Checks that a reading's capture time is plausible.
     ///
     /// # Errors
-    /// If the clock skew exceeds the limit; the error states by how much the clock is off.
+    /// Fails if the clock skew exceeds the limit. The error includes the measured skew.
     pub fn check(&self, reading: &Reading) -> Result<(), Untaken> {
         let captured_at = reading.header.captured_at;
         let ahead_ms = captured_at.millis_since(self.now);
@@ -144,10 +144,11 @@ pub struct InLane<'a> {
 }
 
 impl InLane<'_> {
-    /// Checks that a reading belongs to this container and pass. Either may be omitted by the device, and is then not checked.
+    /// Checks that a reading belongs to the current inspection and pass. The container number and pass are checked only
+    /// if the header has them.
     ///
     /// # Errors
-    /// If it belongs to another one; the error names the current one.
+    /// Fails on a mismatch. The error names the current container or pass.
     pub fn check(&self, header: &ReadingHeader) -> Result<(), Untaken> {
         let container = header.equipment.as_ref().is_none_or(|named| named == self.equipment);
         if header.inspection != Some(self.inspection) || !container {

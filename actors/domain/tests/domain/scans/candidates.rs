@@ -1,4 +1,4 @@
-//! An unidentified scan stops its likely containers until it is assigned.
+//! An unidentified scan blocks the release of its candidate containers until it is assigned to a container.
 
 use portcullis_domain::scan::placeholder;
 use portcullis_driver::from_v6;
@@ -17,7 +17,7 @@ fn add_clean(port: &mut Port, number: u8, container: &str) -> Stage {
     settle(port, container)
 }
 
-/// A record without a number whose text mentions `BOX`.
+/// Returns a record that has no container number but mentions `CONTAINER` in its text.
 fn mentioning(port: &Port, is_damaged: bool) -> Scan {
     let mut scan = record(port, 9, BOX);
     scan.named = placeholder(scan.id, 0);

@@ -34,7 +34,7 @@ const LANES: [LaneId; 4] = [LaneId(11), LaneId(12), LaneId(13), LaneId(14)];
 const LANE: LaneId = LANES[0];
 const SENSORS: [Modality; 3] = [Radiation, Radiography, Weighbridge];
 const MINUTE_MS: u64 = 60_000;
-/// A little more than the default window, after which a record without a number is joined.
+/// Slightly longer than the default window, after which a record without a container number is matched to a container.
 const JOIN_MS: u64 = 31_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl Transport {
     }
 }
 
-/// What the devices would find on a truck. The default is compliant cargo.
+/// A truck's simulated cargo and sensor faults. The default is compliant cargo.
 #[derive(Debug, Clone, Copy, Default)]
 struct Load {
     /// The image's weight of evidence, if it shows something.
@@ -67,11 +67,11 @@ struct Load {
 struct Site {
     port: Port,
     transport: Transport,
-    /// The sensors and the load behind each scan, as its files or readings would show them.
+    /// The sensors and load of each scan, in place of real files or readings.
     loads: BTreeMap<Digest, (Vec<Modality>, Load)>,
     /// Whether records stay in the inbox until [`Self::empty_inboxes`].
     lanes_are_stalled: bool,
-    /// The records that have the plate of the next one.
+    /// Earlier records with the same licence plate as the next submitted record.
     same_plate: Vec<Digest>,
     /// Whether portals and weighbridges write container numbers.
     all_write_numbers: bool,
@@ -102,7 +102,7 @@ fn container(serial: usize) -> String {
 }
 
 impl Site {
-    /// Its policy requires the X-ray and the portal, and has every image read.
+    /// Creates a site whose policy requires the X-ray and the portal, and sends every image to an analyst.
     fn new(transport: Transport) -> Self {
         let mut site = Self {
             port: port(Version::NEWEST, None),
@@ -145,7 +145,7 @@ impl Site {
         site
     }
 
-    /// A site of installed equipment where no analyst reads.
+    /// Creates a site with file-based devices and no image review.
     fn unattended() -> Self {
         let mut site = Self::new(Transport::Files);
         site.change_policy(|policy| policy.image_review = None);
@@ -181,7 +181,7 @@ impl Site {
         self.adopt(policy);
     }
 
-    /// Selects no container, and lets released ones drive on while their images are read.
+    /// Disables selection, and lets released containers drive on while their images are reviewed.
     fn scan_at_the_gate(&mut self) {
         self.change_policy(|policy| {
             policy.selection = Some(SelectionPolicy::with_budget(0));
@@ -199,7 +199,7 @@ impl Site {
         self.run_actors();
     }
 
-    /// What an interpreter makes of a load. An excess shows only against a declaration.
+    /// Simulates an interpreter's evidence for a load. Excess mass is detectable only if goods are declared.
     fn evidence(&self, sensor: Modality, load: Load, is_declared: bool) -> Evidence {
         let (weights, code) = match sensor {
             Radiography => (build::narcotics(load.object.unwrap_or(CLEAN)), None),
@@ -263,7 +263,7 @@ impl Site {
         }
     }
 
-    /// Submits a new record of a device of [`LANE`].
+    /// Submits a new record from a device on [`LANE`].
     fn write(&mut self, sensor: Modality, numbers: &[&str], captured_at: Timestamp, load: Load) -> Scan {
         self.write_on(LANE, sensor, numbers, captured_at, load)
     }
@@ -298,7 +298,7 @@ impl Site {
         scan
     }
 
-    /// Does what a node, and then the lane, does with a submitted record.
+    /// Processes a submitted record as a node and then the lane would.
     fn submit(&mut self, scan: &Scan, numbers: &[&str]) {
         let mut named = Vec::from_iter(numbers.iter().map(|number| id(number)));
         named.extend(numbers.is_empty().then(|| placeholder(scan.id, 0)));
@@ -456,7 +456,7 @@ impl Site {
         self.ledger.inspections_from(InspectionNo(0)).cloned().collect()
     }
 
-    /// Does what the lanes, the fusion shards and the leader would.
+    /// Simulates the pending work of the lanes, the fusion shards and the leader.
     fn run_actors(&mut self) {
         for lane in LANES {
             while let Some(join) = Vec::from_iter(self.ledger.joins_due(lane, self.now).take(1)).pop() {
@@ -511,7 +511,7 @@ impl Site {
         }
     }
 
-    /// Does what the scheduler would, until it has nothing more to propose.
+    /// Runs the scheduler until it proposes no more commands.
     fn schedule(&mut self) {
         loop {
             let open = LANES
@@ -577,7 +577,7 @@ impl Site {
         self.instruction(container) == Some(Instruction::Leave)
     }
 
-    /// The sensors that the conclusion weighed, in the order of [`SENSORS`].
+    /// Returns the sensors used by the conclusion, in the order of [`SENSORS`].
     fn weighed(&self, container: &str) -> Vec<Modality> {
         let case = self.case(container);
         let evidence = case.evidence_at(&case.conclusion.as_ref().unwrap().evidence);
@@ -588,7 +588,7 @@ impl Site {
         )
     }
 
-    /// What a terminal has been told about a container's clearance, without repetitions.
+    /// Returns the container's clearance updates sent to the terminal, without consecutive duplicates.
     fn clearances(&self, container: &str) -> Vec<bool> {
         let own = self
             .leaves
@@ -616,7 +616,7 @@ impl Site {
     }
 }
 
-/// Runs a story at a new site for each transport, and checks the logs.
+/// Runs `scenario` on a fresh site for each transport, and checks the logs.
 fn over(transports: &[Transport], story: impl Fn(&mut Site)) {
     for &transport in transports {
         eprintln!("{transport:?}");
@@ -627,7 +627,7 @@ fn over(transports: &[Transport], story: impl Fn(&mut Site)) {
 }
 
 const ALL: &[Transport] = &[Transport::Live, Transport::Files, Transport::Mixed];
-/// For stories that a live pass cannot express: it is of one container, under its right number.
+/// For scenarios that a live pass cannot express, because it always covers exactly one correctly identified container.
 const FILES: &[Transport] = &[Transport::Files];
 
 /// A splitmix64 generator.
@@ -641,7 +641,8 @@ impl Random {
         range.start + ((mixed ^ (mixed >> 31)) % range.end.abs_diff(range.start)) as i64
     }
 
-    /// The time between two trucks, as at a real portal: under 30 s for 2 %, under a minute for 15 %, and about 100 s at the median.
+    /// Samples the gap between two trucks, modelled on a real portal: 2 % under 30 s, 15 % under a minute, and a median
+    /// of about 100 s.
     fn gap_ms(&mut self) -> i64 {
         match self.within(0..100) {
             0..2 => self.within(10_000..30_000),
