@@ -43,10 +43,10 @@ pub struct BackupArgs {
     /// Omit the raw readings, which make up most of a backup.
     #[arg(long)]
     without_readings: bool,
-    /// Omit the raw readings only if the cluster keeps them on several machines.
+    /// Omit the raw readings only if the cluster stores them on several machines.
     #[arg(long, conflicts_with = "without_readings")]
     without_replicated_readings: bool,
-    /// The worker runs this backup, and raises the alarm about a failure itself.
+    /// Set by the worker, which raises its own alarm if the backup fails.
     #[arg(long, hide = true)]
     job: bool,
     /// Number of days for which a store keeps the last backup of each day, in addition to the twelve newest [default:
@@ -61,12 +61,12 @@ pub struct BackupArgs {
 /// `portcullis cluster check-backup`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct CheckBackupArgs {
-    /// Which backup.
+    /// The backup to check.
     #[command(flatten)]
     source: SourceArgs,
 }
 
-/// Where a backup is read from.
+/// Options that select the backup to read.
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct SourceArgs {
     /// Directory of the backup, or the URL of a store. A backup in a store is downloaded first.
@@ -77,18 +77,19 @@ pub(super) struct SourceArgs {
     backup: Option<String>,
 }
 
-/// A backup as a directory of this machine.
+/// A backup in a local directory, possibly downloaded from a store.
 pub(super) struct Fetched {
     pub(super) directory: PathBuf,
-    /// It was made with readings.
+    /// Whether the backup was made with raw readings.
     with_readings: bool,
-    /// What the download found damaged or missing.
+    /// Damaged or missing objects found during the download.
     pub(super) damage: Vec<String>,
     _downloaded: Option<TempDir>,
 }
 
 impl SourceArgs {
-    /// Refuses to choose between clusters: the one that was backed up last may be a rehearsal, or a lost node that came back.
+    /// Fails if the store holds backups of several clusters and `--backup` is not given. The newest backup is not a
+    /// safe default: it may come from a rehearsal, or from a lost node that came back.
     pub(super) async fn check_one_cluster(&self) -> Result<(), Failure> {
         let Some(url) = store_url(&self.from).filter(|_| self.backup.is_none()) else {
             return Ok(());
@@ -110,7 +111,7 @@ impl SourceArgs {
         Ok(())
     }
 
-    /// Downloads the backup into `scratch` if it is in a store. `unreadable` words the failure of a download.
+    /// Downloads the backup into `scratch` if it is in a store.
     pub(super) async fn fetch(
         &self,
         scratch: &Path,
@@ -151,19 +152,19 @@ impl SourceArgs {
     }
 }
 
-/// A directory that is removed afterwards.
+/// Creates a temporary directory in `parent`, which is removed on drop.
 pub(super) fn work_directory(within: &Path) -> anyhow::Result<TempDir> {
     let made = std::fs::create_dir_all(within)
         .and_then(|()| tempfile::Builder::new().prefix("portcullis-work-").tempdir_in(within));
     made.with_context(|| format!("creating a directory in {}", within.display()))
 }
 
-/// The place as a URL, if it is one.
+/// Returns `location` as a URL, or `None` if it is a plain path.
 pub(super) fn store_url(place: &Path) -> Option<&str> {
     place.to_str().filter(|text| text.contains("://"))
 }
 
-/// Files that this process writes from now on are its user's alone.
+/// Sets the umask so that only the owner can access files that this process creates.
 pub(super) fn write_privately() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
 }
@@ -175,7 +176,7 @@ fn now_ms() -> u64 {
         .as_millis() as u64
 }
 
-/// Gives the files that root has written in a data directory to the node's user.
+/// Transfers ownership of files that root wrote in the data directory to the node's user.
 fn hand_back(data_dir: &Path) -> Result<(), Failure> {
     let owner = Owner::of(data_dir).filter(|_| data_dir.join("meta/node").exists());
     owner
@@ -215,13 +216,13 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
     let raise_alarm = move |cause: &str| {
         if let Some(data_dir) = &alarm_dir {
             warn_unrecorded(backup::note_failure(data_dir, Some(cause)));
-            // The failure of the backup is the one to report.
+            // Ignore this error: the backup's own failure is the one to report.
             let _ = hand_back(data_dir);
         }
     };
     let mount = Mount::of(&args.to);
     let _watchdog = mount.as_ref().map(|mount| mount.watch(raise_alarm.clone()));
-    // Naming an existing backup is a usage error, and no fault of the destination.
+    // A non-empty target directory is a usage error, not a storage fault, so it raises no alarm.
     let is_taken = url.is_none() && args.to.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     let exit = Box::pin(write(&cluster, output, &data_dir, &args, mount.as_ref())).await;
     match &exit {
@@ -241,7 +242,7 @@ fn warn_unrecorded(recorded: anyhow::Result<()>) {
     }
 }
 
-/// Warns about a store that keeps what pruning deletes.
+/// Warns if the store retains pruned objects, because it is versioned or rejects deletes.
 fn report_protection(store: &Store, data_dir: &Path) {
     let (protection, mut causes) = (store.protection(), Vec::new());
     if protection.versioned {
@@ -287,7 +288,7 @@ async fn write(
         None => into_directory(cluster, output, data_dir, &args.to, !args.without_readings).await?,
     };
     if let Some(mount) = mount {
-        // The disk may have gone during the backup.
+        // The disk may have been unmounted during the backup.
         mount.check(data_dir, false)?;
         warn_unrecorded(mount.remember(data_dir).context("recording the destination"));
     }
@@ -373,15 +374,15 @@ async fn into_store(
     Ok(exit)
 }
 
-/// Reports a backup whose node lacks personal records or has a damaged store.
+/// Reports missing personal records and damage in a backup. Returns `Exit::Error` if there are any.
 fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
     report_damage(damage);
     match gap.filter(|gap| !gap.is_complete()) {
         _ if !damage.is_empty() => remark(
-            "The backup has the log and all that was readable, and no older backup was deleted. Back up another node. To repair a personal data store, stop its node and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
+            "The backup contains the log and all readable data, and no older backup was deleted. Back up another node. To repair a personal data store, stop its node and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
         ),
         Some(gap) => remark(format!(
-            "The backup lacks {} personal records, because its node does. Repeat it once `portcullis cluster wait` passes.",
+            "The backup lacks {} personal records, because the node lacks them too. Retry once `portcullis cluster wait` passes.",
             gap.missing
         )),
         None => return Exit::Ok,
@@ -389,7 +390,7 @@ fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
     Exit::Error
 }
 
-/// Which of its personal records a backup has.
+/// Describes how complete a backup's personal records are.
 pub(super) fn personal_of(gap: Option<PersonalGap>) -> String {
     match gap {
         None => "not counted".to_owned(),
@@ -399,7 +400,8 @@ pub(super) fn personal_of(gap: Option<PersonalGap>) -> String {
     }
 }
 
-/// Whether the port has accepted the loss of so many readings. Otherwise every later backup would fail, too.
+/// Returns whether the loss of at least `missing` readings has been acknowledged. Without this check, every backup
+/// after a permanent loss would fail.
 async fn loss_is_acknowledged(cluster: &Cluster, missing: usize) -> bool {
     super::status::acknowledged_loss(cluster)
         .await
@@ -502,7 +504,7 @@ fn unreadable(error: &anyhow::Error) -> Failure {
     }
 }
 
-/// Reads a backup to its last byte.
+/// Verifies a backup by reading it in full.
 pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
     write_privately();
     let fetched = args.source.fetch(&std::env::temp_dir(), unreadable).await?;
@@ -567,7 +569,7 @@ fn facts(backup: &Backup, at: &Path, layout: Layout, readings: String) -> String
     ])
 }
 
-/// How many readings a backup has.
+/// Describes how many of the referenced readings a backup contains.
 pub(super) fn counted(readings: &NamedReadings) -> String {
     match readings.missing.len() {
         0 => format!("all {}", readings.count),
@@ -576,7 +578,7 @@ pub(super) fn counted(readings: &NamedReadings) -> String {
 }
 
 pub(super) fn failed(error: &anyhow::Error) -> Failure {
-    // A store's errors already quote their causes.
+    // Object store errors already include their causes, so avoid repeating them.
     let mut message = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
         if !message.contains(&cause) {

@@ -1,4 +1,5 @@
-//! `portcullis bill`, and the other containers on the bills of a container with a find.
+//! `portcullis bill`, and the lookup of containers that share a bill of lading with a container in which an examination
+//! found something.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,7 @@ use crate::failure::{Exit, Failure, plain};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 
-/// The most bills of one container that are looked up after a find. Master bills come first.
+/// Maximum number of a container's bills to look up after a find. Master bills come first.
 const RELATED_BILLS_MAX: usize = 20;
 
 /// `portcullis bill`.
@@ -42,12 +43,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: BillCom
     Ok(Exit::Ok)
 }
 
-/// A bill's number on the command line.
+/// Parses a bill number given for the command-line `option`.
 pub(super) fn number(option: &str, text: &str) -> Result<BillNo, Failure> {
     BillNo::new(text).map_err(|error| Failure::usage(option, error.to_string()))
 }
 
-/// A bill with all its pages.
+/// Fetches a bill, following pagination.
 pub(super) async fn get(cluster: &Cluster, bill: &str) -> Result<v1::GetBillResponse, Failure> {
     let mut request = v1::GetBillRequest {
         bill: bill.to_owned(),
@@ -78,7 +79,7 @@ fn text(found: &v1::GetBillResponse, layout: Layout) -> String {
     format!("Bill of lading {}\n{holds}{containers}", plain(&found.bill))
 }
 
-/// The containers of a bill, in two sections.
+/// Renders a bill's containers in two sections: in port and departed.
 pub(super) fn containers(found: &v1::GetBillResponse, layout: Layout) -> String {
     [("In the port or expected", &found.in_port), ("Left", &found.left)]
         .map(|(title, results)| match results.is_empty() {
@@ -114,19 +115,19 @@ fn table(results: &[v1::SearchResult], layout: Layout) -> String {
     }
 }
 
-/// The other containers on the bills of a container with a find.
+/// Containers that share a bill of lading with the container in which a find was made.
 #[derive(Default)]
 pub(super) struct Related {
     stopped: Vec<v1::SearchResult>,
-    /// An officer has released them since an earlier find in the same container.
+    /// Containers that an officer released after an earlier find in the examined container.
     released: Vec<v1::SearchResult>,
     left: Vec<v1::SearchResult>,
-    /// Why the lists may lack containers.
+    /// The reason why the lists may be incomplete, if any.
     incomplete: Option<String>,
 }
 
 impl Related {
-    /// The find is recorded by now, so a failure here is a warning.
+    /// Fetches the related containers. The find is already recorded, so a failure only prints a warning.
     pub(super) async fn of(cluster: &Cluster, inspection: u64) -> Self {
         let mut related = Self::default();
         if let Err(failure) = related.fill(cluster, inspection).await {

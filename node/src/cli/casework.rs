@@ -23,7 +23,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// The note. It is kept in the personal data store; terminal systems do not see it.
+        /// Text of the note. It is saved in the personal data store and is not visible to terminal systems.
         text: String,
         /// Request options; the principal is the officer.
         #[command(flatten)]
@@ -60,7 +60,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// The officer. Without it, the case returns to the queue.
+        /// Officer to assign the case to. If omitted, the case returns to the queue.
         #[arg(long, value_name = "NAME")]
         to: Option<String>,
         /// Request options.
@@ -80,7 +80,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Casewor
                 mark: None,
             };
             let applied = cluster.ask(&request).await?.applied;
-            let done = format!("The note is added to insp-{inspection}");
+            let done = format!("Added the note to insp-{inspection}");
             report(output, applied, &context, json!({ "inspection": inspection }), &done)
         }
         CaseworkCommand::Notes { target } => {

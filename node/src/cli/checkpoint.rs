@@ -12,7 +12,8 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// Prints a new checkpoint only if every check passes, so that a failed check leaves nothing to keep.
+/// Prints a new checkpoint only if every check passes, so that the user cannot save a checkpoint that failed
+/// verification.
 pub(super) async fn print(
     cluster: &Cluster,
     output: &mut Output,

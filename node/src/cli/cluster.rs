@@ -27,7 +27,7 @@ use crate::personal_copies;
 /// `portcullis cluster`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ClusterCommand {
-    /// Show health, leader, nodes and where actors run.
+    /// Show health, leader, nodes and where tasks run.
     ///
     /// Exit codes: 0 healthy, 10 no quorum, 11 degraded.
     Status {
@@ -50,7 +50,7 @@ Examples:
     SetCopies {
         /// Number of replicas, 2 to 9; the cluster default is 2.
         copies: u32,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -80,7 +80,7 @@ Example:
     },
     /// Run a new node that joins the cluster named under cluster.join in its configuration.
     Join(NodeRunArgs),
-    /// Take a node out of service. It hands over its actors and leadership, and keeps its vote.
+    /// Take a node out of service. It hands over its tasks and leadership, and remains a voter.
     Drain {
         /// Node ID, such as 3.
         node: NodeId,
@@ -190,7 +190,7 @@ Example:
     Upgrade(UpgradeCommand),
 }
 
-/// Between two looks at a node that is waited for.
+/// Poll interval while waiting for a new node to become a voter.
 const LOOK_EVERY: std::time::Duration = std::time::Duration::from_millis(250);
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: ClusterCommand) -> Result<Exit, Failure> {
@@ -247,7 +247,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
                 &done,
             )
         }
-        // A node, which the program runs itself, and commands that ask nobody: see `super::run`.
+        // Handled before this function is reached: `join` runs a node, and `super::run` dispatches the rest.
         ClusterCommand::Join(_)
         | ClusterCommand::Wait(_)
         | ClusterCommand::Backup(_)
@@ -385,7 +385,7 @@ async fn replace(
                     format!("{with} is the address of {old} itself"),
                 ));
             }
-            // If the "new" node was a member all along the cluster gets smaller, and this shows it.
+            // Print the voter count, because the cluster shrinks if the "new" node was already a member.
             let left = status.nodes.iter().filter(|node| node.voter && node.id != old.0);
             remark(format!("The cluster will have {} voters without {old}.", left.count()));
             break new.id;

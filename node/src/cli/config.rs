@@ -1,4 +1,4 @@
-//! `portcullis config check`: the settings that a node would run with, and where each comes from.
+//! `portcullis config check`: shows a node's effective settings and the origin of each.
 
 use std::path::{Path, PathBuf};
 

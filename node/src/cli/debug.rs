@@ -1,4 +1,5 @@
-//! `portcullis debug bundle`: one file with what a stranger needs to help.
+//! `portcullis debug`: collects diagnostics from all nodes into a support bundle, and streams local files as a tar
+//! archive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
@@ -20,7 +21,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 use crate::time;
 
-/// Collect what is needed to find a fault.
+/// Collect diagnostics for troubleshooting.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DebugCommand {
     /// Collect status, configuration, metrics and recent log lines of all nodes in one file.
@@ -44,7 +45,6 @@ Example:
     },
 }
 
-/// How long a node may take.
 const ANSWER: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DebugCommand) -> Result<Exit, Failure> {
@@ -118,7 +118,7 @@ async fn collect(cluster: &Cluster, output: &mut Output, to: Option<PathBuf>) ->
         return Err(failure.next("specify the nodes with --endpoint; the operator or administrator role is required"));
     }
     let silent: BTreeMap<_, _> = match &status {
-        // Where somebody answered under another address, nobody is missing.
+        // Failed addresses do not matter if every member responded at some address.
         Ok(status) if status.nodes.iter().all(|node| nodes.contains(&node.id)) => BTreeMap::new(),
         _ => silent,
     };
@@ -160,7 +160,7 @@ struct Bundle {
 }
 
 impl Bundle {
-    /// `made`: seconds since 1970.
+    /// `mtime_secs` is the modification time of every archived file, in seconds since 1970.
     fn new(made: u64) -> Self {
         Self {
             archive: tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default())),

@@ -37,10 +37,10 @@ pub struct DemoArgs {
     /// Days of simulated history to start with [default: 36; 0 with --sensors basic or under 20 containers].
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(0..=365), conflicts_with = "until_done")]
     pub history: Option<u32>,
-    /// Stop once every container has a conclusion, and print a report.
+    /// Stop once every container has a recommendation, and print a report.
     #[arg(long)]
     pub until_done: bool,
-    /// Inject a fault once PERCENT of the containers have a conclusion. Kinds: kill-leader, kill-lane-host,
+    /// Inject a fault once PERCENT of the containers have a recommendation. Kinds: kill-leader, kill-lane-host,
     /// pause-lane-host. Repeatable.
     #[arg(long = "fault", value_name = "KIND@PERCENT")]
     pub faults: Vec<FaultSpec>,

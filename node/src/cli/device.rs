@@ -43,7 +43,7 @@ pub struct DeviceCheckArgs {
     /// Port on this machine where the driver attaches. 0 picks a free one.
     #[arg(long, default_value_t = 7421)]
     pub port: u16,
-    /// Report after this long, even if the driver has not finished.
+    /// Maximum time to wait for the driver before printing the report.
     #[arg(long, visible_alias = "max-wait", value_name = "TIME", default_value = "5m", value_parser = parse_duration)]
     pub patience: Duration,
 }

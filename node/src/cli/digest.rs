@@ -1,26 +1,25 @@
-//! Policies and models as they are named on the command line: by a digest, or by its beginning.
+//! Parses the digests and digest prefixes that identify policies and models on the command line.
 
 use bytes::Bytes;
 
 use crate::failure::{Exit, Failure};
 
-/// Fewer digits say too little.
+/// Shorter prefixes are too likely to be ambiguous.
 const DIGITS_MIN: usize = 8;
-/// A whole digest.
 const DIGITS: usize = 64;
 
-/// The beginning of a digest, or all of it, as hexadecimal digits in lower case.
+/// A digest or digest prefix, as lowercase hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DigestPrefix(String);
 
 impl DigestPrefix {
-    /// The digits, if the text looks like a digest.
+    /// Returns `None` unless `text` is a valid digest or prefix.
     pub(super) fn of(text: &str) -> Option<Self> {
         let hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
         (hex && (DIGITS_MIN..=DIGITS).contains(&text.len())).then(|| Self(text.to_ascii_lowercase()))
     }
 
-    /// The digits of a text that has to be a digest. `list` is the command that shows those there are.
+    /// Parses `text`, or returns a usage error that suggests running `list_command`.
     pub(super) fn parse(text: &str, list: &str) -> Result<Self, Failure> {
         Self::of(text).ok_or_else(|| {
             let what = format!("{text:?} is not a digest: {DIGITS_MIN} to {DIGITS} hexadecimal digits");
@@ -32,13 +31,13 @@ impl DigestPrefix {
         &self.0
     }
 
-    /// The digest itself, if all of it is given.
+    /// Returns the decoded digest, or `None` if this is only a prefix.
     pub(super) fn whole(&self) -> Option<Bytes> {
         let digest = hex::decode(&self.0).ok().filter(|_| self.0.len() == DIGITS)?;
         Some(digest.into())
     }
 
-    /// The only one of these digests that begins so.
+    /// Returns the single digest that starts with this prefix. Fails if none or several match.
     pub(super) fn only(&self, digests: impl Iterator<Item = Bytes>, list: &str) -> Result<Bytes, Failure> {
         let mut found = digests.filter(|digest| hex::encode(digest).starts_with(&self.0));
         match (found.next(), found.next()) {

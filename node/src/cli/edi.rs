@@ -1,4 +1,4 @@
-//! `portcullis edi`.
+//! `portcullis edi`: runs and manages the gateway that exchanges EDIFACT messages with partners.
 
 use std::path::PathBuf;
 
@@ -21,16 +21,16 @@ pub enum EdiCommand {
         /// Partner file (TOML): directories, addresses and code tables.
         #[arg(long, value_name = "FILE")]
         partners: PathBuf,
-        /// Make one pass and exit, as from cron.
+        /// Process the directories once and exit, for example from cron.
         #[arg(long)]
         once: bool,
     },
-    /// Bind a stopped gateway to a cluster that it refuses, such as production after it reached a test restore.
+    /// Bind a stopped gateway to a cluster that it rejects, such as production after it reached a test restore.
     #[command(after_help = "\
 Example:
   portcullis edi follow --partners partners.toml 5f0c1b7e9a3d4c62b8e1f4a7d2c9063b")]
     Follow {
-        /// ID of the cluster, as `cluster status` shows it. The gateway refuses its current cluster from then on.
+        /// ID of the cluster, as shown by `cluster status`. The gateway rejects its previous cluster from then on.
         cluster_id: ClusterId,
         /// The gateway's partner file (TOML).
         #[arg(long, value_name = "FILE")]

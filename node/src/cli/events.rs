@@ -1,4 +1,4 @@
-//! `portcullis events tail`: follows the events of the decision log, through another node when a stream breaks.
+//! `portcullis events tail`: follows the decision log's events, and fails over to another node if the stream breaks.
 
 use std::time::Duration;
 
@@ -72,11 +72,10 @@ pub struct TailArgs {
     pub max: Option<u64>,
 }
 
-/// A stream on which nothing comes for so long, not even a bookmark, is taken for dead.
+/// A stream that delivers nothing for this long, not even a bookmark, is considered dead.
 const IDLE: Duration = Duration::from_secs(45);
-/// How long to look for a node that continues.
+/// How long to keep trying to resume the stream on any node.
 const SEARCH: Duration = Duration::from_secs(60);
-/// Between two tries.
 const PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs) -> Result<Exit, Failure> {
@@ -94,7 +93,7 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
         lanes: args.lane.iter().map(|lane| lane.0).collect(),
     };
     let follow = args.follow && !args.no_follow;
-    // The head makes "now" and "the end" the same on whichever node the stream runs.
+    // Read the log size once, so that "now" and "the end" do not depend on which node serves the stream.
     let head = get_head(cluster).await?.size;
     let mut cursor = Cursor::new(args.from.as_deref(), if follow { head } else { 0 }, request);
     if let Some(entry) = cursor.request.from_entry.filter(|entry| *entry > head) {
@@ -117,19 +116,19 @@ pub(super) async fn tail(cluster: &Cluster, output: &mut Output, args: TailArgs)
     }
 }
 
-/// How far the events were followed, so that another stream can continue without a gap and without repeating anything.
+/// The position in the event stream. Lets a new stream resume without gaps or duplicates.
 struct Cursor {
     request: v1::WatchRequest,
-    /// The next entry that is new; entries below it were shown or were not asked for.
+    /// The first entry not yet seen. Earlier entries were already printed or were not requested.
     next: u64,
-    /// How many entries of the log were looked at, as far as the streams said.
+    /// Number of log entries that the server has scanned, according to events and bookmarks.
     looked_at: u64,
-    /// A stream has brought something, so that there is a position to keep.
+    /// Whether the server has sent a resume token.
     moved: bool,
 }
 
 impl Cursor {
-    /// `from` is a token, an entry or a time; without it the stream starts at entry `default`.
+    /// `from` is a resume token, an entry number or a time. If it is `None`, the stream starts at `default_entry`.
     fn new(from: Option<&str>, default: u64, mut request: v1::WatchRequest) -> Self {
         let mut next = 0;
         match from.map(|from| (from, from.parse::<u64>(), time::parse(from))) {
@@ -146,7 +145,7 @@ impl Cursor {
         }
     }
 
-    /// Takes in what a stream brought; an event if it is one that was not shown yet.
+    /// Advances the cursor. Returns the response's event unless it is a duplicate.
     fn take(&mut self, response: v1::WatchResponse) -> Option<v1::Event> {
         if !response.resume_token.is_empty() {
             self.moved = true;
@@ -155,7 +154,7 @@ impl Cursor {
             self.request.resume_token = response.resume_token;
         }
         match response.item {
-            // Streams promise "at least once"; who reads this wants "once".
+            // Delivery is at least once, so skip duplicates.
             Some(Item::Event(event)) if event.entry >= self.next => {
                 self.next = event.entry + 1;
                 self.looked_at = self.looked_at.max(self.next);
@@ -178,7 +177,7 @@ impl Cursor {
         remark(format!("To continue from here: --from {from}"));
     }
 
-    /// An error must not lose the position.
+    /// Adds the resume token to `failure`, so that the user can continue from the same position.
     fn keep(&self, failure: Failure) -> Failure {
         if !self.moved || failure.what.is_empty() {
             return failure;
@@ -187,7 +186,7 @@ impl Cursor {
     }
 }
 
-/// Shows what comes until the end, over as many streams as that takes.
+/// Prints events until entry `until` is reached or `max` events are printed, reconnecting as needed.
 async fn follow_log(
     cluster: &Cluster,
     output: &mut Output,
@@ -228,11 +227,11 @@ async fn follow_log(
             },
         };
         let behind = Refusal::of(&broken, CallKind::Read).reason.as_deref() == Some(ENTRY_BEYOND_HEAD);
-        // A replica that is behind will catch up; meanwhile another one is asked.
+        // A lagging replica will catch up. Try another node in the meantime.
         if !(behind || stream_may_go_on(&broken)) || silent_since.elapsed() > SEARCH {
             return Err(Failure::of_status(&broken, CallKind::Read));
         }
-        // Quiet while there are nodes left to try, so that a rolling restart is not a page of remarks.
+        // Warn only once per round of all nodes, so that a rolling restart does not flood the output.
         if node % cluster.size() == cluster.size() - 1 {
             let why = std::error::Error::source(&broken).map_or_else(|| broken.message().to_owned(), chain);
             remark(format!(
@@ -251,7 +250,7 @@ async fn open(
     request: &v1::WatchRequest,
 ) -> Result<(Streaming<v1::WatchResponse>, String), Status> {
     let (channel, address) = cluster.connect(node).await?;
-    // A deadline on the wire would end the stream itself; what is limited is the wait for it.
+    // A gRPC deadline would end the whole stream, so use a local timeout that covers only opening it.
     let mut client = InspectionServiceClient::new(channel);
     match timeout(cluster.timeout(), client.watch(identity::request(request.clone()))).await {
         Ok(response) => Ok((response?.into_inner(), address)),
@@ -261,7 +260,7 @@ async fn open(
     }
 }
 
-/// Shows an event; for people under its day, if that is not `day`, which was shown last.
+/// Prints an event. Text output starts with a date heading if the event's date differs from `last_day`.
 fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -> Result<(), Failure> {
     output.element(
         || {
@@ -281,7 +280,7 @@ fn show(output: &mut Output, event: &v1::Event, token: &str, day: &mut String) -
     )
 }
 
-/// An event in one line, what matters least at its end.
+/// Formats an event on one line. The least important fields come last, because the line may be truncated.
 fn line(event: &v1::Event, layout: Layout) -> String {
     let inspections = event.inspections.iter().map(|number| format!("insp-{number}"));
     let by = event.actor.as_ref().map(|actor| format!("by {}", actor.text));

@@ -34,7 +34,7 @@ Example:
         /// Refer it for a scan instead of an examination. If it has been scanned, this orders a rescan.
         #[arg(long)]
         scan: bool,
-        /// Reason for the referral, kept in the log.
+        /// Reason for the referral, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -71,7 +71,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason for the reversal, kept in the log.
+        /// Reason for the reversal, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -85,14 +85,15 @@ Example:
     OrderNqr(nqr::OrderNqrArgs),
     /// Interpret the NQR readings of an unloaded package, and add the result to the case.
     ///
-    /// An alarm refers the container for an examination, and only two officers can then release it. No result releases it, or replaces the examination record.
+    /// An alarm refers the container for an examination, and its release then requires two officers. An NQR result
+    /// never releases a container or replaces the examination record.
     #[command(after_help = "\
 Example:
   portcullis inspection record-nqr 126 carton-14.jsonl --package \"carton 14\"")]
     RecordNqr(nqr::RecordNqrArgs),
     /// Record a gas measurement of the container's air, and compare it with the port's exposure limits.
     ///
-    /// Carbon dioxide that suggests people refers the container for an examination.
+    /// If the carbon dioxide level suggests that people are inside, the container is referred for an examination.
     #[command(after_help = "\
 Examples:
   portcullis inspection record-air 126 --gas \"phosphine 0.4 0.01 ppm\" --gas \"O2 20.9 0.1 %\"
@@ -100,7 +101,7 @@ Examples:
     RecordAir(record_air::RecordAirArgs),
 }
 
-/// An inspection, as the command line names it.
+/// The command-line argument that identifies an inspection.
 #[derive(Debug, Clone, Args)]
 pub struct TargetArg {
     /// Inspection number, or container ID for the container's latest visit.
@@ -114,7 +115,7 @@ impl TargetArg {
             Target::Inspection(number) => return Ok(number),
             container @ Target::EquipmentId(_) => container,
         };
-        // A lagging node could name an earlier visit, whose records can still be changed.
+        // Use a quorum read: a lagging node could return an earlier visit, whose records can still be changed.
         let request = v1::GetInspectionRequest {
             target: Some(container),
             consistency: v1::Consistency::Quorum.into(),
@@ -183,7 +184,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Examina
     }
 }
 
-/// The inspection, for its air. A failed read must not make the write before it look failed, so it gives an empty one.
+/// Fetches the inspection in order to show its gas warnings. On error, prints a warning and returns an empty
+/// inspection, so that the preceding write does not appear to have failed.
 async fn full_view(cluster: &Cluster, inspection: u64) -> v1::Inspection {
     let request = v1::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),

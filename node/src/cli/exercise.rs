@@ -79,7 +79,7 @@ fn proposed(tier: pb::Tier) -> &'static str {
     }
 }
 
-/// Prints what became of all that was announced.
+/// Prints the outcome of each container that was announced.
 fn print(global: &GlobalOptions, outcomes: &[Outcome]) -> anyhow::Result<()> {
     let came = || outcomes.iter().filter(|outcome| outcome.case.is_some());
     let count = |right: bool| came().filter(|one| one.is_right() == Some(right)).count();

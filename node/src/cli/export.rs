@@ -1,4 +1,4 @@
-//! `portcullis export`: the decision log as Parquet tables.
+//! `portcullis export`: writes the decision log to a data lake as Parquet tables.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// Between two reads from a replica that lags behind the head.
+/// Delay before retrying a read from a replica that lags behind the log head.
 const LAG_PAUSE: Duration = Duration::from_millis(100);
 
 /// `portcullis export`.
@@ -32,13 +32,13 @@ pub struct ExportArgs {
     /// Directory of the lake, or the URL of a store: file:///DIR, s3://BUCKET/PATH, az://CONTAINER/PATH or gs://BUCKET/PATH.
     #[arg(long, value_name = "DIR|URL")]
     to: PathBuf,
-    /// Name of this port in the table `ports`, for a lake that several ports share. It is kept for later exports.
+    /// Name of this port in the `ports` table, for a lake shared by several ports. Later exports reuse it.
     #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     name: Option<String>,
     /// Keep exporting new entries until stopped, and retry while the cluster or the store is unavailable.
     #[arg(long, short)]
     follow: bool,
-    /// Time between two exports with --follow, such as 30s or 5m.
+    /// Interval between exports with --follow, such as 30s or 5m.
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_duration, requires = "follow")]
     every: Duration,
     /// Move this port's files to _superseded/ and export the whole log again.
@@ -81,7 +81,7 @@ async fn export(cluster: &Cluster, lake: &Lake, output: &mut Output, args: &Expo
         name: args.name.clone(),
         rebuild: args.rebuild,
     };
-    // The first export reports a wrong address or missing permission at once, instead of retrying for ever.
+    // The first export is not retried, so a wrong address or missing permission fails immediately.
     let mut is_first = true;
     loop {
         let progress = |summary: &Summary| {
@@ -170,7 +170,7 @@ impl Log for RemoteLog<'_> {
         let max = max.try_into().unwrap_or(u32::MAX);
         let started = Instant::now();
         loop {
-            // After a failover, the node may not have applied the head that another one reported.
+            // After a failover, this node may not yet have applied the head that the previous node reported.
             let leaves = self.0.ask(&v1::GetEntriesRequest { from, max }).await?.leaves;
             if !leaves.is_empty() || from >= self.head().await?.1 || started.elapsed() > self.0.timeout() {
                 return Ok(leaves);

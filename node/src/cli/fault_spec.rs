@@ -1,16 +1,16 @@
-//! A fault that the demo is asked to make: what, and when.
+//! Parses the demo's `--fault KIND@PERCENT` option.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// What breaks.
+/// A fault that the demo can inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum FaultKind {
-    /// The process of the leader is killed, and started again after a while.
+    /// Kills the leader's process and restarts it after a delay.
     KillLeader,
-    /// The same for a node that is not the leader and owns a lane with a pass under way.
+    /// Kills and later restarts a follower that runs a lane with a pass in progress.
     KillLaneHost,
-    /// The process of such a node is stopped, and goes on after a while.
+    /// Suspends and later resumes a follower that runs a lane with a pass in progress.
     PauseLaneHost,
 }
 
@@ -18,7 +18,7 @@ impl FaultKind {
     /// All kinds.
     pub const ALL: [Self; 3] = [Self::KillLeader, Self::KillLaneHost, Self::PauseLaneHost];
 
-    /// The word on the command line and in reports.
+    /// Returns the name used on the command line and in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::KillLeader => "kill-leader",
@@ -28,12 +28,12 @@ impl FaultKind {
     }
 }
 
-/// A fault and its moment.
+/// A fault and the point at which to inject it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct FaultSpec {
-    /// What breaks.
+    /// The fault to inject.
     pub kind: FaultKind,
-    /// When so many percent of the containers have their conclusion, 0 to 99.
+    /// Inject the fault once this percentage of containers has a conclusion (0 to 99).
     pub at_percent: u8,
 }
 

@@ -17,7 +17,7 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("setup", "install it for your office"),
             ("screen", "screen your own files"),
             ("status", "health of the cluster"),
-            ("version", "version of this program"),
+            ("version", "version of this binary"),
             ("login", "start a session"),
             ("logout", "end the session"),
             ("whoami", "your name and roles"),
@@ -120,7 +120,7 @@ pub(super) fn grouped(root: clap::Command) -> clap::Command {
         .before_long_help(long)
 }
 
-/// Two commands a line, in 80 columns.
+/// Renders the `-h` text with two commands per line, within 80 columns.
 fn short() -> String {
     let mut lines = Vec::new();
     for (title, entries) in GROUPS {
@@ -138,7 +138,8 @@ fn short() -> String {
     lines.join("\n")
 }
 
-/// One command a line under `Commands:`, where scripts that read clap's help look for them.
+/// Renders the `--help` text with one command per line under `Commands:`, where scripts that parse clap's help expect
+/// them.
 fn long(root: &clap::Command) -> String {
     let width = terminal_size().map_or(100, |(Width(width), _)| width.min(100));
     let layout = Layout::terminal(width.saturating_sub(2));

@@ -1,4 +1,4 @@
-//! `portcullis hold`.
+//! `portcullis hold`: places, lists and lifts holds on containers and bills of lading.
 
 use clap::{Args, Subcommand, ValueEnum};
 use portcullis_domain::equipment::EquipmentId;
@@ -23,7 +23,7 @@ const USE_BILL: &str = "for a bill of lading, use --bill NUMBER";
 pub enum HoldCommand {
     /// Put a container or a bill of lading on hold, at any stage or before it is announced. Lifting the hold takes two people.
     ///
-    /// A customs hold on a container also has it scanned and held. Any other hold only prevents the release.
+    /// A customs hold on a container also causes it to be scanned and held. Any other hold only prevents the release.
     #[command(after_help = "\
 Examples:
   portcullis hold place MSKU1234565 --reason \"tip-off: false floor\"
@@ -35,7 +35,7 @@ Examples:
         /// The bill and the agency.
         #[command(flatten)]
         scope: HoldScope,
-        /// Reason, kept in the personal data store; terminal systems do not see it.
+        /// Reason, saved in the personal data store and not visible to terminal systems.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -59,7 +59,7 @@ Examples:
         /// The bill and the agency.
         #[command(flatten)]
         scope: HoldScope,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -68,7 +68,7 @@ Examples:
     },
 }
 
-/// What identifies a hold besides a container.
+/// Options that identify a hold: the agency and, optionally, a bill of lading.
 #[derive(Debug, Clone, Default, Args)]
 pub struct HoldScope {
     /// Master or house bill of lading, instead of a container. Its hold also covers containers that are announced later.
@@ -87,7 +87,7 @@ enum Agency {
     Police = v1::Agency::Police as isize,
 }
 
-/// One agency's hold on a container, or else on a bill.
+/// Identifies one agency's hold on a container or, if `container` is `None`, on a bill.
 struct Key {
     container: Option<EquipmentId>,
     bill: String,
@@ -198,7 +198,7 @@ async fn place(
         (None, _) => (format!("The {target} is on hold{by}"), None),
         (_, Some(inspection)) => (format!("{target} (insp-{inspection}) is on hold{by}"), None),
         (_, None) => {
-            // A hold on a mistyped number would wait for a container that never comes.
+            // Warn, because a hold on a mistyped number would never match a container.
             if odd.is_some() {
                 remark(format!(
                     "warning: {target} is not a valid ISO 6346 number; check it for a typing error, or, {USE_BILL}"
@@ -221,7 +221,7 @@ async fn place(
     report_with(output, placed.applied, &context, more, &done, details)
 }
 
-/// A container hold on the number of a bill would stop nothing.
+/// Fails if `id` is a known bill number and not a known container, because a container hold on it would have no effect.
 async fn refuse_bill_number(cluster: &Cluster, odd: &EquipmentId) -> Result<(), Failure> {
     let container = get(cluster, Target::EquipmentId(odd.to_string()), v1::InspectionView::Basic).await;
     let unknown = container.is_err_and(|failure| failure.exit == Exit::NotFound);
@@ -236,7 +236,7 @@ async fn refuse_bill_number(cluster: &Cluster, odd: &EquipmentId) -> Result<(), 
     Ok(())
 }
 
-/// The containers of a bill whose hold is placed by now, so that a failure is a warning.
+/// Fetches the containers on a bill. The hold is already placed, so a failure only prints a warning.
 async fn containers(cluster: &Cluster, number: &str) -> Option<v1::GetBillResponse> {
     let found = bill::get(cluster, number).await;
     match &found {

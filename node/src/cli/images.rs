@@ -1,4 +1,4 @@
-//! `portcullis images`: the reading room of image analysts.
+//! `portcullis images`: commands for image analysts to go on duty, get X-ray images and submit verdicts.
 
 mod report;
 mod text;
@@ -35,7 +35,7 @@ enum Command {
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Go off duty. Your images go to other analysts.
+    /// Go off duty. Your images are reassigned.
     #[command(after_help = "Example:\n  portcullis images stop --analyst person/ida")]
     Stop {
         /// Take this analyst off duty instead. For senior officers.
@@ -57,7 +57,7 @@ Examples:
   portcullis images verdict 1450 clear
   portcullis images verdict 1450 suspicious --mark \"4,55,9,90:slab behind the bulkhead\"")]
     Verdict(ReportArgs),
-    /// Settle a disagreement of two analysts. For senior officers.
+    /// Settle a dispute between analysts. For senior officers.
     #[command(after_help = "Example:\n  portcullis images arbitrate 1450 clear --remark \"the evaporator fan\"")]
     Arbitrate(ReportArgs),
     /// Show the verdicts, marks and comments on a container's images.

@@ -15,15 +15,14 @@ use crate::failure::{Exit, Failure, plain};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
-/// The most inspections of one page.
 const PAGE: usize = 500;
 
-/// Which inspections to list.
+/// Filters for `inspection ls`.
 pub(super) struct ListFilter {
     pub(super) stages: Vec<String>,
     pub(super) equipment: Option<String>,
     pub(super) terminal: Option<String>,
-    /// 0 for all.
+    /// Maximum number of results, or 0 for no limit.
     pub(super) limit: usize,
 }
 
@@ -167,7 +166,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, target: Target,
         .next("compare with another node: --endpoint HOST:PORT"))
 }
 
-/// Counts the second officer that a release takes, as the console does.
+/// Updates `closed_by` in the release gate where the release requires a second officer, to match the web console.
 async fn count_second_officer(cluster: &Cluster, answer: &mut v1::GetInspectionResponse) {
     let awaits_officer = |case: &&mut v1::Inspection| case.release_gate.iter().any(|one| one.closed_by == "officer");
     if let Some(case) = answer.inspection.as_mut().filter(awaits_officer) {
@@ -187,7 +186,7 @@ async fn count_second_officer(cluster: &Cluster, answer: &mut v1::GetInspectionR
     }
 }
 
-/// The parties of an inspection; none for a caller who may not read them.
+/// Fetches an inspection's parties. Returns an empty list if the caller is not allowed to read them.
 async fn parties(cluster: &Cluster, answer: &v1::GetInspectionResponse) -> Result<Vec<v1::NamedParty>, Failure> {
     let declares = |case: &&v1::Inspection| {
         let mut collectors = case.visit.iter().flat_map(|visit| &visit.collectors);
@@ -207,7 +206,7 @@ async fn parties(cluster: &Cluster, answer: &v1::GetInspectionResponse) -> Resul
     Ok(cluster.ask(&request).await?.parties)
 }
 
-/// An inspection, from whichever node answers first.
+/// Fetches an inspection from any reachable node, with local consistency.
 pub(super) async fn get(
     cluster: &Cluster,
     target: Target,
@@ -221,7 +220,7 @@ pub(super) async fn get(
     cluster.ask(&request).await
 }
 
-/// An inspection as people name it: by its number, or by its container.
+/// Parses an inspection number or a container ID. With `as_container`, even all-digit text is a container ID.
 pub(super) fn target(text: &str, container: bool) -> Result<Target, Failure> {
     if !container && let Ok(number) = text.parse::<InspectionNo>() {
         return Ok(Target::Inspection(number.0));
@@ -229,7 +228,7 @@ pub(super) fn target(text: &str, container: bool) -> Result<Target, Failure> {
     Ok(Target::EquipmentId(equipment(text)?.to_string()))
 }
 
-/// A container's id on the command line.
+/// Parses a container ID from the command line.
 pub(super) fn equipment(text: &str) -> Result<EquipmentId, Failure> {
     EquipmentId::new(text).map_err(|error| {
         Failure::new(Exit::Error, error.to_string())
@@ -261,7 +260,8 @@ pub(super) async fn depart(
     )
 }
 
-/// The exit of an unknown container raises an alarm, so an inspection number must not be taken for a container's.
+/// Fails if `text` looks like an inspection number and is not a known container ID. Mistaking it for a container ID
+/// would record the exit of an unknown container, which raises an alarm.
 pub(super) async fn refuse_inspection_number(cluster: &Cluster, text: &str) -> Result<(), Failure> {
     let Target::Inspection(number) = target(text, false)? else {
         return Ok(());
@@ -295,7 +295,7 @@ pub(super) async fn refuse_inspection_number(cluster: &Cluster, text: &str) -> R
         .next(force.clone()))
 }
 
-/// `collector` has the request's fields about who collected the container.
+/// Records a gate exit. `collector` is a partial request with the haulier, plate, driver and identity check.
 pub(super) async fn exit(
     cluster: &Cluster,
     output: &mut Output,
@@ -321,7 +321,7 @@ pub(super) async fn exit(
         "moving": answer.moving,
     });
     let mut done = match answer.was_free {
-        _ if answer.moving => format!("{equipment} is moving under a permit; its visit goes on"),
+        _ if answer.moving => format!("{equipment} is moving under a permit; its visit remains open"),
         true => format!("{equipment} has left the port"),
         false => {
             format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`, or `recovery show` while frozen")

@@ -49,7 +49,7 @@ Examples:
   portcullis inspection search --hs 24 --tier review,exam --outcome released
   portcullis inspection search --vessel \"Nordic Star\" --voyage 042W --direction import")]
     Search(SearchArgs),
-    /// Show an inspection: its key facts, and what is open before its release.
+    /// Show an inspection's key facts and its unmet release conditions.
     Show {
         /// Inspection number, or the ID of a container in the port.
         #[arg(value_name = "ID|CONTAINER")]
@@ -57,11 +57,11 @@ Examples:
         /// Treat the target as a container ID, even if it has only digits.
         #[arg(long)]
         container: bool,
-        /// Also print parties, evidence, all scores and the timeline. JSON always has them.
+        /// Also print parties, evidence, all scores and the timeline. JSON output always includes them.
         #[arg(long, short = 'v', alias = "all", alias = "verbose")]
         full: bool,
     },
-    /// Save the raw readings behind an inspection, as the devices signed them.
+    /// Save an inspection's raw readings, as signed by the devices.
     ///
     /// Writes two files for each device and pass: NAME.readings, whose SHA-256 is the digest in the decision log, and
     /// NAME.jsonl with one reading per line.
@@ -78,13 +78,13 @@ Example:
     },
     /// Record an officer's decision about a container that is under review, held or released.
     ///
-    /// `inspection show` lists what is open before a release. A release is refused while a hold, an examination, a watch-list
-    /// hit or a missing manifest is open. It takes two officers after a find, a radiation alarm or an NQR alarm, and before an
-    /// ordered NQR check.
+    /// `inspection show` lists the unmet release conditions. A release is refused while a hold, an examination, a
+    /// watch-list hit or a missing manifest is unresolved. A release requires two officers after a find, a radiation
+    /// alarm or an NQR alarm, and while an ordered NQR check is pending.
     ///
-    /// In an emergency, --alone decides without a second officer. Such a release also overrides a watch-list hit and a missing
-    /// manifest, but never a hold or an examination. It raises an alarm that names what it overrode, and that another person
-    /// must acknowledge.
+    /// In an emergency, --alone decides without a second officer. Such a release also overrides a watch-list hit and a
+    /// missing manifest, but never a hold or an examination. It raises an alarm that lists the overridden conditions.
+    /// Another person must acknowledge the alarm.
     #[command(after_help = "\
 Examples:
   portcullis inspection adjudicate 126 release --reason \"seal and papers checked\"
@@ -95,10 +95,11 @@ Examples:
         target: String,
         /// Decision.
         ruling: Ruling,
-        /// Reason, kept in the log. A standard reason that contradicts the decision or a recorded find is refused.
+        /// Reason, recorded in the log. A standard reason that contradicts the decision or a recorded find is rejected.
         #[arg(long)]
         reason: String,
-        /// Emergency: decide without a second officer, and despite a hit or a missing manifest. Raises an alarm.
+        /// Emergency: decide without a second officer, overriding a watch-list hit or a missing manifest. Raises an
+        /// alarm.
         #[arg(long)]
         alone: bool,
         /// Request options; the principal is the officer.
@@ -140,7 +141,7 @@ Example:
         /// Inspection number, or container ID.
         #[arg(value_name = "ID|CONTAINER")]
         target: String,
-        /// Order that authorizes the removal, kept in the log.
+        /// Order that authorizes the removal, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options; the principal is the officer.
@@ -157,7 +158,7 @@ Examples:
     Withdraw {
         /// Container ID.
         container: String,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -182,7 +183,7 @@ Example:
         /// Name of the gate.
         #[arg(long, default_value = "")]
         gate: String,
-        /// Who collected it.
+        /// The haulier, driver and vehicle that collected the container.
         #[command(flatten)]
         collector: CollectorArgs,
         /// Request options.

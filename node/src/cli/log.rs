@@ -1,4 +1,4 @@
-//! `portcullis log`: its commands, the head of the decision log, and one entry.
+//! `portcullis log`: subcommand definitions, and the handlers for `head` and `entry`.
 
 use std::path::PathBuf;
 
@@ -34,7 +34,7 @@ pub enum LogCommand {
     },
     /// Print the public key that verifies checkpoints.
     Key {
-        /// Print it only if it is this trusted key or an endorsed successor; exit with 12 otherwise.
+        /// Print the key only if it is this trusted key or an endorsed successor; otherwise exit with code 12.
         #[arg(long, value_name = "KEY|FILE")]
         follow: Vec<String>,
         /// Print the endorsements of all replaced keys instead, for `log verify --key-chain`.
@@ -50,7 +50,7 @@ Example:
   portcullis log checkpoint --key port.vkey > monday.checkpoint
   portcullis log checkpoint --key port.vkey --since monday.checkpoint > tuesday.checkpoint")]
     Checkpoint {
-        /// Whose signatures it needs.
+        /// The signatures that the checkpoint must have.
         #[command(flatten)]
         trust: TrustArgs,
         /// An earlier checkpoint that the log must extend. Repeatable.
@@ -84,13 +84,13 @@ Example:
     },
     /// Replace the key that signs checkpoints.
     RotateKey {
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Proceed even if the old key cannot endorse the new one, because no node has its secret.
         #[arg(long)]
         lost: bool,
-        /// Who asks.
+        /// Request options.
         #[command(flatten)]
         options: RequestOptions,
     },
@@ -132,7 +132,7 @@ async fn head(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Ok)
 }
 
-/// The head, from whichever node answers first.
+/// Fetches the log head from any reachable node, with local consistency.
 pub(super) async fn get_head(cluster: &Cluster) -> Result<v1::GetHeadResponse, Failure> {
     let request = v1::GetHeadRequest {
         consistency: v1::Consistency::Local.into(),
@@ -157,10 +157,10 @@ async fn entry(cluster: &Cluster, output: &mut Output, entry: u64) -> Result<Exi
         .next("compare with other nodes: --endpoint HOST:PORT"))
 }
 
-/// Bytes of a leaf in a line, which then fits into 60 columns.
+/// Width of the leaf's hex dump, chosen to fit in 60 columns.
 const BYTES_IN_LINE: usize = 28;
 
-/// An entry whose hash was computed here.
+/// The result of verifying a log entry locally.
 struct CheckedEntry {
     hash: Digest,
     leaf: Option<Leaf>,
@@ -193,7 +193,7 @@ impl CheckedEntry {
         Self { hash, leaf, troubles }
     }
 
-    /// What the leaf says, decoded here; without a leaf that can be decoded, what the node says about it.
+    /// Returns the event decoded locally from the leaf. Falls back to the node's version if the leaf cannot be decoded.
     fn event(&self, answer: &v1::GetEntryResponse) -> Value {
         let decoded = self
             .leaf
@@ -237,7 +237,7 @@ impl CheckedEntry {
     }
 }
 
-/// How what a node says about a leaf differs from what the leaf says.
+/// Describes the first field in which the node's `event` differs from the decoded `leaf`.
 fn differs(leaf: &Leaf, event: &v1::Event) -> Option<String> {
     let subjects = leaf.event.subjects();
     let inspections: Vec<u64> = subjects.inspections.iter().map(|inspection| inspection.0).collect();

@@ -1,4 +1,4 @@
-//! `portcullis login` and `logout`: people who have no certificate.
+//! `portcullis login` and `logout`: session-based authentication for users without a client certificate.
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -21,7 +21,6 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// Where a session goes if nobody says.
 const FILE: &str = "portcullis.session";
 
 /// `portcullis login`.
@@ -119,7 +118,7 @@ async fn at_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginR
         sleep(interval).await;
         let answer = cluster.ask(&request).await?;
         if answer.slow_down {
-            // RFC 8628, 3.5.
+            // Back off as required by RFC 8628, section 3.5.
             interval += Duration::from_secs(5);
         }
         if !answer.waiting {
@@ -129,7 +128,7 @@ async fn at_provider(cluster: &Cluster, secret: &str) -> Result<v1::FinishLoginR
     Err(Failure::new(Exit::Denied, "The login was not completed in time").next("try again: portcullis login"))
 }
 
-/// The certificates of a PEM file, without the key that may stand beside them.
+/// Extracts the certificates from PEM text, dropping any private key.
 fn certificates_in(text: &str) -> String {
     const END: &str = "-----END CERTIFICATE-----";
     let certificates = text.split_inclusive(END).filter_map(|part| {
@@ -158,7 +157,7 @@ pub(super) async fn log_out(
     let listed = cluster.ask(&v1::ListSessionsRequest::default()).await;
     let own = match listed {
         Ok(listed) => listed.sessions.into_iter().find(|session| session.own),
-        // It has ended by itself.
+        // The session has already ended.
         Err(failure) if failure.exit == Exit::Denied => None,
         Err(failure) => return Err(failure),
     };

@@ -1,4 +1,4 @@
-//! `portcullis access looks`: the access log.
+//! `portcullis access log`: lists access log entries.
 
 use portcullis_domain::access::Name;
 use portcullis_domain::id::InspectionNo;

@@ -1,8 +1,8 @@
-//! The command line: what is typed, asked of a running cluster, and shown.
+//! The command-line interface: argument parsing, API calls to a running cluster, and output.
 //!
-//! [`Cli`] is what is typed. `demo`, `bench` and `node run` start processes; everything else goes to
-//! [`run_client_command`], which speaks the public API like any other client and has no way in of its own. Data goes to
-//! stdout, as tables for people or JSON for programs; everything else goes to stderr. How a command ends is an [`Exit`].
+//! [`Cli`] defines the arguments. `demo`, `bench` and `node run` start processes. All other commands go through
+//! [`run_client_command`], which uses the public API like any other client and has no privileged access. Results go to
+//! stdout as tables or JSON, and all other messages go to stderr. [`Exit`] defines the exit codes.
 
 mod access;
 mod air;
@@ -184,12 +184,12 @@ pub use crate::output::Format;
 use crate::output::{Output, remark};
 
 impl Cli {
-    /// Reads the command line. Ends the process with help, version or a usage error where that is what it asks for.
+    /// Parses the process's arguments. Exits the process after printing help, the version or a usage error.
     pub fn read() -> Self {
         Self::read_with_flags().0
     }
 
-    /// The same, with the flags that the public types have no field for.
+    /// Like `read`, but also returns the flags that have no field in the public types.
     pub(crate) fn read_with_flags() -> (Self, Flags) {
         let command = Self::command();
         let line = synonyms::resolve(&command, std::env::args_os().collect());
@@ -236,12 +236,12 @@ fn report_failure(failure: Failure) -> Exit {
     failure.exit
 }
 
-/// Runs a command that needs no node or demo of its own, and says on stderr why if it fails.
+/// Runs a client command, that is, one that starts no node or demo. Prints any error to stderr.
 pub fn run_client_command(global: &GlobalOptions, command: ClientCommand) -> ExitCode {
     run_with_flags(global, command, Flags::default())
 }
 
-/// The same, with the flags of [`Cli::read_with_flags`].
+/// Like `run_client_command`, with the flags from [`Cli::read_with_flags`].
 pub(crate) fn run_with_flags(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let result = runtime
@@ -255,10 +255,11 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
     if flags.lists {
         output.allow_csv(portcullis_console::csv_field);
     }
-    // These ask nobody, so a wrong endpoint does not matter.
+    // These commands work offline or create their own client, so dispatch them before an invalid endpoint can cause an
+    // error.
     match &command {
         ClientCommand::Config(ConfigCommand::Check { config, set }) => return config::check(output, config, set),
-        // The cluster is asked only if the node runs, and for readings that it does not have.
+        // Needs the cluster only if the node is running, or to fetch readings that the node lacks.
         ClientCommand::Cluster(ClusterCommand::Backup(args)) => {
             return Box::pin(backup::make(global, output, args)).await;
         }
@@ -291,7 +292,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Backup(args) => return Box::pin(backup::jobs::run(global, output, args)).await,
         ClientCommand::Worker(args) => return Box::pin(worker::run(global, args)).await,
         ClientCommand::Evaluate(command) => return learning::evaluate(output, command),
-        // Asks a cluster only for what is not in a file.
+        // Contacts the cluster only for data that is not given as a file.
         ClientCommand::Policy(command) => return Box::pin(policy::run(global, output, command)).await,
         ClientCommand::Sharing(command) => return Box::pin(sharing::run(global, output, command)).await,
         ClientCommand::Audit(command) => return Box::pin(audit::run(global, output, command)).await,
@@ -368,7 +369,7 @@ mod tests {
         Cli::command().debug_assert();
     }
 
-    /// Every command that people see, with its help.
+    /// Returns `root` and all of its visible subcommands, recursively.
     fn commands(of: &clap::Command) -> Vec<clap::Command> {
         let below = of.get_subcommands().filter(|command| !command.is_hide_set());
         below.flat_map(commands).chain([of.clone()]).collect()
@@ -390,7 +391,7 @@ mod tests {
         for command in commands(&Cli::command()) {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
             for line in help.lines().filter_map(|line| line.trim().strip_prefix("portcullis ")) {
-                // Behind it may stand what it is for, another program, or a file.
+                // Strip any trailing description, pipe or redirection.
                 let typed = line.split("  ").next().unwrap_or_default();
                 let typed = typed.split(['|', '>']).next().unwrap_or_default().trim();
                 let quoted = typed.split('"').enumerate().flat_map(|(at, part)| match at % 2 {
@@ -410,7 +411,7 @@ mod tests {
     #[test]
     fn the_demo_has_its_defaults_and_takes_faults() {
         let Command::Demo(demo) = parse("portcullis demo").unwrap().command else {
-            panic!("it is the demo")
+            panic!("expected the demo command")
         };
         assert_eq!(
             (demo.nodes, demo.lanes, demo.containers, demo.seed, demo.port),
@@ -421,7 +422,7 @@ mod tests {
         let cli = parse(line).unwrap();
         assert_eq!(cli.global.output, Some(Format::Json));
         let Command::Demo(demo) = cli.command else {
-            panic!("it is the demo")
+            panic!("expected the demo command")
         };
         assert_eq!(demo.containers, Some(500));
         assert_eq!(
@@ -493,7 +494,7 @@ mod tests {
 
     #[test]
     fn without_an_endpoint_the_demo_on_this_machine_is_asked() {
-        // What the environment of the test says would win.
+        // The environment variable would override the default.
         if std::env::var_os("PORTCULLIS_ENDPOINT").is_none() {
             let cli = parse("portcullis cluster status").unwrap();
             assert_eq!(
@@ -511,7 +512,7 @@ mod tests {
     fn following_can_be_switched_off_in_two_ways() {
         let follow = |line: &str| {
             let Command::Client(ClientCommand::Events(EventsCommand::Tail(args))) = parse(line).unwrap().command else {
-                panic!("it is the tail")
+                panic!("expected events tail")
             };
             args.follow && !args.no_follow
         };

@@ -1,4 +1,4 @@
-//! The options with which offline commands reach a model server.
+//! Options for connecting offline commands to a model server.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::failure::{Exit, Failure};
 
 const OPTION: &str = "--model-server";
 
-/// Where external algorithms run.
+/// Connection options for the server that runs external algorithms.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct ModelServerArgs {
     /// gRPC URL of the server that runs external algorithms, such as http://127.0.0.1:8081.
@@ -24,13 +24,13 @@ pub struct ModelServerArgs {
     /// File with a bearer token for the model server.
     #[arg(long, value_name = "FILE", requires = "model_server")]
     pub model_server_token_file: Option<PathBuf>,
-    /// Deadline of one inference; 60s by default.
+    /// Timeout for each inference request; 60s by default.
     #[arg(long, value_name = "TIME", requires = "model_server", value_parser = parse_duration)]
     pub model_server_timeout: Option<Duration>,
 }
 
 impl ModelServerArgs {
-    /// The client, if a server was given.
+    /// Creates a client, or returns `None` if `--model-server` was not given.
     pub(crate) fn connect(&self) -> Result<Option<Blocking>, Failure> {
         let client = self.model_server.as_ref().map(|url| {
             Blocking::new(Settings {
@@ -46,7 +46,8 @@ impl ModelServerArgs {
             .map_err(|error| Failure::usage(OPTION, error.to_string()))
     }
 
-    /// The client of a server that has every one of these models ready; none if there are no models.
+    /// Creates a client and checks that all `models` are ready. Returns `None` if there are no models and no server.
+    /// Giving only one of the two is a usage error.
     pub(crate) fn for_models(&self, models: &[Model]) -> Result<Option<Blocking>, Failure> {
         let client = match (self.connect()?, models.first()) {
             (None, None) => return Ok(None),
@@ -74,7 +75,7 @@ impl ModelServerArgs {
         Ok(Some(client))
     }
 
-    /// The same for the algorithms that a policy names.
+    /// Like `for_models`, with the external algorithms that `policy` references.
     pub(crate) fn for_policy(&self, policy: &Policy) -> Result<Option<Blocking>, Failure> {
         self.for_models(&Vec::from_iter(algorithm::of(policy).map(|algorithm| algorithm.model)))
     }

@@ -1,32 +1,32 @@
-//! The bounds of a period: a date, a time, or an age such as `7d`.
+//! Parses the bounds of a period: a date, a time, or an age such as `7d`.
 
 use super::request::may;
 use super::search;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
-/// A point in time as typed, in milliseconds.
+/// An absolute or relative time from the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Moment {
-    /// Since 1970.
+    /// Milliseconds since the Unix epoch (1970).
     At(u64),
-    /// Before the present of the port's clock.
+    /// Milliseconds before the current time on the port's clock.
     Ago(u64),
 }
 
 impl Moment {
-    /// Reads the start of a period.
+    /// Parses the start of a period.
     pub(super) fn start(text: &str) -> Result<Self, String> {
         Self::read(text, search::start)
     }
 
-    /// Reads the end of a period, which includes a date's whole day.
+    /// Parses the end of a period. A date includes that whole day.
     pub(super) fn end(text: &str) -> Result<Self, String> {
         Self::read(text, search::end)
     }
 
     fn read(text: &str, absolute: fn(&str) -> Result<u64, String>) -> Result<Self, String> {
-        // A bare number is more likely a year than seconds.
+        // Require a unit, because a bare number is more likely a year than a number of seconds.
         match crate::duration::parse_ahead(text).filter(|_| text.ends_with(char::is_alphabetic)) {
             Some(age) => Ok(Self::Ago(age)),
             None => absolute(text)
@@ -43,7 +43,7 @@ impl Moment {
     }
 }
 
-/// Milliseconds since 1970. Asks for the port's clock only if a moment is an age.
+/// Converts `bounds` to milliseconds since the Unix epoch (1970). Queries the port's clock only if a bound is relative.
 pub(super) async fn resolve<const N: usize>(
     cluster: &Cluster,
     moments: [Option<Moment>; N],

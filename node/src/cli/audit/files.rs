@@ -1,5 +1,5 @@
-//! Fetching the files that entries name. A file is absent only for a reason that the cluster states; any other failure ends the
-//! export.
+//! Downloads the files that log entries reference. A file is omitted only for a reason that the cluster reports; any
+//! other failure aborts the export.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,18 +23,17 @@ use crate::client::{Cluster, stream_may_go_on};
 use crate::failure::{CallKind, Failure};
 
 pub(super) const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// Requests in flight.
 const CONCURRENT: usize = 4;
 
-/// The salt and the content, or why there is none.
+/// A file's salt and content, or the reason for omitting the file.
 type Fetched = Result<(Bytes, Bytes), Omission>;
 
 pub(super) struct Files<'a> {
     cluster: &'a Cluster,
     manifest: &'a Manifest,
-    /// Files that name another container are withheld.
+    /// If set, files that mention any other container are withheld.
     only: Option<EquipmentId>,
-    /// With an entry that names it, and the inspection of that entry.
+    /// Files to download, each with a log entry that references it and that entry's inspection.
     wanted: BTreeMap<Attachment, (u64, Option<InspectionNo>)>,
 }
 
@@ -57,7 +56,7 @@ impl<'a> Files<'a> {
         }
     }
 
-    /// Writes each wanted file, or the reason for its absence.
+    /// Downloads each pending file into the pack, or records why it was omitted.
     pub(super) async fn fetch(&mut self, writer: &Writer) -> Result<(), Failure> {
         let wanted = std::mem::take(&mut self.wanted).into_iter();
         let this = &*self;
@@ -102,7 +101,7 @@ impl<'a> Files<'a> {
 
     fn is_shared(&self, kind: Kind, content: &[u8]) -> bool {
         self.only.as_ref().is_some_and(|own| match kind {
-            // A workbook is compressed, so nothing shows which containers it names.
+            // Workbooks are compressed and cannot be searched for container numbers, so treat them as shared.
             Kind::Documents => content.starts_with(b"PK") || names_other_container(content, own),
             Kind::Personal => std::str::from_utf8(content).is_ok() && names_other_container(content, own),
             Kind::Readings | Kind::Models => false,

@@ -1,4 +1,4 @@
-//! `portcullis audit`: exporting a period or a case, and verifying the export without a cluster.
+//! `portcullis audit`: exports a period or a case, and verifies the export offline.
 
 mod export;
 mod files;
@@ -28,7 +28,7 @@ Examples:
     Export(AuditExportArgs),
     /// Check an export without a cluster: signatures, consistency, draws, selections, conclusions and approvals.
     #[command(after_help = "\
-Exit code 12 means that the pack is wrong, and 1 that it is no pack.
+Exit code 12 means that verification failed, and 1 that the directory is not a pack.
 
 Examples:
   portcullis audit verify november --key port.vkey --checkpoint october.checkpoint")]
@@ -38,13 +38,14 @@ Examples:
 /// `portcullis audit export`.
 #[derive(Debug, Clone, Args)]
 pub struct AuditExportArgs {
-    /// The new directory of the pack.
+    /// Directory to create for the pack.
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     /// Export one case: an inspection number, or a container number for its latest visit.
     #[arg(long, visible_alias = "inspection", value_name = "INSPECTION", conflicts_with_all = ["since", "until"])]
     case: Option<String>,
-    /// The first day of the period, an age such as 7d, or a time; UTC without an offset. Earlier log entries are included without their files.
+    /// Start of the period: a date, an age such as 7d, or a time (UTC unless it has an offset). Earlier log entries are
+    /// included without their files.
     #[arg(long, value_name = "DATE", value_parser = Moment::start)]
     since: Option<Moment>,
     /// The last day of the period, or the time at which it ends; by default now.
@@ -59,7 +60,7 @@ pub struct AuditExportArgs {
     /// With --case, also include documents and notes that name other containers, such as a vessel's manifest.
     #[arg(long, requires = "case", conflicts_with = "no_personal_data")]
     shared_documents: bool,
-    /// An earlier checkpoint that the recipient kept; adds the proof that the log extends it. Repeatable.
+    /// An earlier checkpoint saved by the recipient; adds a proof that the log extends it. Repeatable.
     #[arg(long, value_name = "FILE")]
     checkpoint: Vec<PathBuf>,
     /// Have the configured witnesses cosign the pack's checkpoint.
@@ -74,7 +75,7 @@ pub struct AuditVerifyArgs {
     pack: PathBuf,
     #[command(flatten)]
     trust: TrustArgs,
-    /// An earlier checkpoint that you kept; the log must extend it. Repeatable.
+    /// An earlier checkpoint that you saved; the log must extend it. Repeatable.
     #[arg(long, visible_alias = "since", value_name = "FILE")]
     checkpoint: Vec<PathBuf>,
     /// Write a new HTML summary from the verified contents. The one in the pack is not signed.
@@ -96,7 +97,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &A
                 || serde_json::json!({ "pack": args.to.display().to_string(), "self_check": report }),
                 |layout| text::exported(&args.to, &report, layout),
             )?;
-            conclude(&report, "the pack is written, and it fails its own verification")
+            conclude(&report, "the pack was written, but it fails its own verification")
         }
     }
 }

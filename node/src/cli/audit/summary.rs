@@ -1,4 +1,4 @@
-//! The readable summary of a pack: one HTML file without scripts, made only from contents that passed the verification.
+//! Renders a pack's summary as a single HTML file without scripts, using only verified contents.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -26,7 +26,7 @@ use super::text;
 use crate::cli::case_file;
 use crate::time;
 
-/// Photos are embedded up to so many bytes in all. The rest is named by its file.
+/// Limit on the total size of embedded photos. Further photos are listed by file name only.
 const EMBEDDED_MAX: usize = 32 << 20;
 
 const STYLE: &str = ".report td, .report dd, .report li { overflow-wrap: anywhere; } \
@@ -230,7 +230,7 @@ fn selected(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
             "risk at or above the threshold for {}",
             channel.as_str().replace('_', " ")
         ),
-        Ground::Budget => "among the highest risks that the scan budget pays for".to_owned(),
+        Ground::Budget => "among the highest risks within the scan budget".to_owned(),
         Ground::Manifest => "a finding about its documents".to_owned(),
         Ground::Referral(channel) => format!("referred by an officer for {}", channel.as_str()),
         Ground::Carried(no) => format!("selected under the withdrawn announcement {no}"),

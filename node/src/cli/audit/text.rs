@@ -1,4 +1,4 @@
-//! The result of a verification in words, for the terminal and for the summary.
+//! Formats verification results for the terminal and the HTML summary.
 
 use std::path::Path;
 
@@ -24,7 +24,7 @@ pub(super) fn headline(report: &Report) -> String {
             "Verified: a trusted key signed these entries, and the decisions follow from them.".to_owned()
         }
         (true, false, _) => {
-            "Consistent in itself. Without a trusted key, this proves nothing about the port's log.".to_owned()
+            "Internally consistent. Without a trusted key, this proves nothing about the port's log.".to_owned()
         }
         (false, _, Some(entry)) => format!("FAILED. The first wrong entry is {entry}."),
         (false, _, None) => "FAILED.".to_owned(),
@@ -38,7 +38,7 @@ pub(super) fn period(tally: &Tally) -> String {
     })
 }
 
-/// The checkpoint and who vouches for it. Values may be empty.
+/// Returns labelled values for the checkpoint and its signers. Values may be empty.
 pub(super) fn checkpoint(report: &Report) -> Vec<(&'static str, String)> {
     let sizes: Vec<String> = report.consistent_with.iter().map(u64::to_string).collect();
     let only_if = |condition: bool, text: String| if condition { text } else { String::new() };
@@ -78,7 +78,7 @@ pub(super) fn counts(tally: &Tally) -> Vec<(&'static str, String)> {
     counts.map(|(name, count)| (name, count.to_string())).to_vec()
 }
 
-/// The files that are present.
+/// Returns the number of files of each kind in the pack, and the number of signatures.
 pub(super) fn files(report: &Report) -> Vec<(&'static str, String)> {
     let present = report.files.iter().filter(|files| files.omitted.is_none());
     let mut facts: Vec<_> = present

@@ -19,7 +19,7 @@ const CLAIM_TIMEOUT: Duration = Duration::from_secs(20);
 /// `portcullis backup`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct BackupJobArgs {
-    /// What to do.
+    /// Action to perform.
     #[arg(value_enum, default_value = "start")]
     action: Action,
 }

@@ -1,4 +1,4 @@
-//! Detects that the file system of a backup's destination has vanished or hangs.
+//! Detects a backup destination whose file system is unmounted or hangs.
 
 use std::fs;
 use std::os::unix::ffi::OsStrExt as _;
@@ -13,8 +13,8 @@ use super::store_url;
 use crate::failure::{Exit, Failure};
 use crate::output::remark;
 
-/// An operator creates this file to accept a new, empty destination. Unlike a flag, it also reaches the timer and the worker, and
-/// the next backup uses it up.
+/// An operator creates this file to accept a new, empty destination. Unlike a flag, it also applies to backups run by
+/// the timer or the worker. The next backup deletes it.
 const NEW_STORE: &str = "portcullis-new-store";
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -25,7 +25,7 @@ pub(super) struct Mount {
     is_store: bool,
 }
 
-/// Watches a file system until it is dropped.
+/// Probes a file system from a background thread. Dropping the watchdog stops the probes.
 pub(super) struct Watchdog {
     _stop: mpsc::Sender<()>,
 }
@@ -55,7 +55,7 @@ impl Watchdog {
 }
 
 impl Mount {
-    /// None for a bucket. Does not touch the file system.
+    /// Returns `None` for an object store. Does not access the file system.
     pub(super) fn of(destination: &Path) -> Option<Self> {
         let url = store_url(destination);
         let directory = match url {
@@ -72,7 +72,8 @@ impl Mount {
         })
     }
 
-    /// If the file system hangs, passes the cause to `record` and ends the process, because a blocked system call cannot be cancelled.
+    /// Starts a watchdog. If the file system hangs, the watchdog calls `on_hang` with the cause and exits the process,
+    /// because a blocked system call cannot be cancelled.
     pub(super) fn watch(&self, record: impl FnOnce(&str) + Send + 'static) -> Watchdog {
         let directory = self.directory.clone();
         let cause = format!(
@@ -92,14 +93,15 @@ impl Mount {
         })
     }
 
-    /// The file that holds the mount point at the time of the last backup.
+    /// Returns the path of the file that records the mount point of the last backup.
     fn record(&self, data_dir: &Path) -> PathBuf {
         let name = Digest::of(self.directory.as_os_str().as_bytes()).to_string();
         let kind = if self.is_store { "store" } else { "parent" };
         data_dir.join(format!("meta/backup-{kind}-{}", &name[..16]))
     }
 
-    /// Device numbers change with each mount, so a file system is identified by the top directory that it has on this path.
+    /// Returns the directory's highest ancestor on the same device. This path identifies the file system, because
+    /// device numbers change with each mount.
     fn mount_point(&self) -> Option<PathBuf> {
         let real = self.directory.ancestors().find_map(|path| path.canonicalize().ok())?;
         let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
@@ -110,7 +112,8 @@ impl Mount {
             .map(Path::to_owned)
     }
 
-    /// Fails if the directory has had a backup, and is now empty or unmounted. `was_used` covers backups by earlier releases.
+    /// Fails if the directory previously held a backup but is now empty or unmounted. `was_used` covers backups by
+    /// earlier releases, which recorded no mount point.
     pub(super) fn check(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
         let before = fs::read_to_string(self.record(data_dir)).ok().map(PathBuf::from);
         let marker = self.directory.join(NEW_STORE);
@@ -135,7 +138,7 @@ impl Mount {
         )
     }
 
-    /// Records that a backup was written.
+    /// Records the current mount point after a backup, and removes the new-store marker.
     pub(super) fn remember(&self, data_dir: &Path) -> std::io::Result<()> {
         fs::write(
             self.record(data_dir),

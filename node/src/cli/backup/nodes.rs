@@ -1,4 +1,4 @@
-//! What a backup requests from the running nodes.
+//! Implements `RunningNodes` over the API, so that a backup can query the running cluster.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ use crate::cli::readings;
 use crate::client::Cluster;
 use crate::output::remark;
 
-/// Between two counts of a node that is still fetching personal records.
+/// Poll interval while a node is still fetching personal records.
 const COUNT_EVERY: Duration = Duration::from_millis(250);
 
 /// The cluster's nodes, reached through the API.
@@ -108,7 +108,7 @@ fn lacks_access_log(of: impl std::fmt::Display, why: &str) {
     ));
 }
 
-/// Pages overlap by a millisecond, so an entry can appear twice.
+/// Fetches a node's access log. Pages overlap by a millisecond, so an entry can appear twice.
 async fn access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> anyhow::Result<Vec<Look>> {
     let (member, mut entries) = (only(cluster, node, cluster.timeout()).await?, Vec::new());
     let mut request = v1::ListLooksRequest {
@@ -138,7 +138,7 @@ async fn access_log(cluster: &Cluster, node: NodeId, since_ms: u64) -> anyhow::R
     }
 }
 
-/// A client of one member.
+/// Returns a client that connects only to `node`.
 async fn only(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<Nodes> {
     let status = cluster.status().await;
     let status = status.map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
@@ -147,7 +147,8 @@ async fn only(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Res
     Ok(Nodes::new([found.address.as_str()], timeout)?)
 }
 
-/// Whether readings are kept on more than one machine. False if that is unknown, so that a backup includes them.
+/// Returns whether readings are stored on more than one machine. Returns `false` if unknown, so that the backup
+/// includes them.
 pub(super) async fn has_several_machines(cluster: &Cluster) -> bool {
     let Ok(status) = cluster.status().await else {
         return false;

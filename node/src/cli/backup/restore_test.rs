@@ -68,7 +68,7 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
     result
 }
 
-/// Adds to `lost` the readings that the store lacks.
+/// Runs the test restore. Appends the digests of readings missing from the store to `lost`.
 async fn run(
     output: &mut Output,
     args: &TestRestoreArgs,

@@ -1,10 +1,10 @@
-//! The release gate: what is open before a container can be released.
+//! Renders the release conditions that a container has not yet met.
 
 use portcullis_proto::v1;
 
 use crate::layout::Layout;
 
-/// One bullet for each entry: what is open, the next step, and who can close it.
+/// Renders one bullet per unmet condition, with the next step and who can resolve it.
 pub(super) fn text(entries: &[v1::GateEntry], layout: Layout) -> String {
     let line = |entry: &v1::GateEntry| {
         let mut line = format!("{} {}", entry.description, entry.next_step);

@@ -1,4 +1,4 @@
-//! What analysts made of a case's images.
+//! Renders a case's image reviews and the analysts' verdicts.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::image_review::State;

@@ -1,4 +1,4 @@
-//! `portcullis inspection show`: everything about one inspection, and the sum behind its conclusion.
+//! `portcullis inspection show`: renders an inspection in full, including the score breakdown behind its conclusion.
 
 mod gate;
 pub(super) mod image_reviews;
@@ -16,15 +16,15 @@ use super::json::to_json;
 use super::words;
 use crate::layout::{Column, Layout, or_dash, short};
 
-/// The most characters of an event's details in a line of the timeline.
+/// Event details in the timeline are truncated to this length.
 const DETAIL_MAX: usize = 90;
 
-/// The whole case as text.
+/// Renders the whole case as text.
 pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty], layout: Layout) -> String {
     let inspection = answer.inspection.clone().unwrap_or_default();
     let announced = inspection.announced_at_ms;
     let header = header(&inspection, &answer.trace_id, layout);
-    // The header says on which day that was.
+    // The header shows the announcement date, so later times on that day can omit it.
     let layout = layout.on_day_of(announced);
     let of_evidence = "Findings about the evidence";
     [
@@ -40,7 +40,7 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         layout.section("Image review", |layout| {
             image_reviews::text(&inspection.image_reviews, layout)
         }),
-        layout.section("Second look", |layout| second_look(&inspection, layout)),
+        layout.section("Rescan", |layout| second_look(&inspection, layout)),
         layout.section("Goods", |layout| goods(&inspection, layout)),
         layout.section("Parties", |layout| selection::parties(parties, layout)),
         layout.section("Findings about container, document and handling", |layout| {
@@ -65,7 +65,7 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
     .concat()
 }
 
-/// What a verdict rests on, without the course of the inspection.
+/// Renders the reasons and findings behind a verdict, without the timeline.
 pub(super) fn grounds(inspection: &v1::Inspection, layout: Layout) -> String {
     let reasons = inspection.conclusion.iter().flat_map(|concluded| &concluded.reasons);
     [
@@ -84,7 +84,7 @@ pub(super) fn grounds(inspection: &v1::Inspection, layout: Layout) -> String {
     .concat()
 }
 
-/// Why it was looked at again, or waits for it, and what the first look alone would have led to.
+/// Renders the reason for a rescan, its status, and the tier that the first scan alone would have produced.
 fn second_look(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(look) = &inspection.second_look else {
         return String::new();
@@ -92,12 +92,12 @@ fn second_look(inspection: &v1::Inspection, layout: Layout) -> String {
     let seen = inspection.evidence.iter().any(|one| one.modality == look.with);
     let until = match (seen, inspection.conclusion.is_some()) {
         (true, _) => "done".to_owned(),
-        (false, true) => "it did not come about, so the first look decided".to_owned(),
-        (false, false) => format!("waits for it until {} at most", layout.time(look.ends_at_ms)),
+        (false, true) => "not performed, so the first scan's result applies".to_owned(),
+        (false, false) => format!("pending until {} at the latest", layout.time(look.ends_at_ms)),
     };
     let reasons: Vec<String> = look.reasons.iter().map(reason).collect();
     let facts = layout.facts(&[
-        ("first look alone", words::tier(look.tier)),
+        ("first scan alone", words::tier(look.tier)),
         ("reasons", reasons.join("; ")),
         (
             "granted",
@@ -172,11 +172,11 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
     )
 }
 
-/// Who works on it, or whom it waits for.
+/// Describes the pending second decision, or names the officer who reserved the case.
 fn officers(inspection: &v1::Inspection) -> String {
     match (&inspection.awaited, &inspection.reservation) {
-        (Some(awaited), _) => format!("{} decided, another one has to", awaited.by.join(" and ")),
-        (None, Some(reserved)) => format!("{} works on it", reserved.by),
+        (Some(awaited), _) => format!("{} decided; waiting for another officer", awaited.by.join(" and ")),
+        (None, Some(reserved)) => format!("{} is working on it", reserved.by),
         (None, None) => String::new(),
     }
 }
@@ -247,8 +247,8 @@ fn timeline(events: &[v1::Event], layout: Layout) -> String {
     some_table(&COLUMNS, rows.collect(), layout)
 }
 
-/// What else an event says, in a line: its plain values, without what stands in other columns and without
-/// digests; of a list, how long it is.
+/// Summarizes an event's details on one line. Omits digests and fields that other columns show. Lists other than
+/// `sensors` are shown as their length.
 pub(super) fn detail(event: &v1::Event) -> String {
     let serde_json::Value::Object(fields) = to_json("Event", event)["detail"].take() else {
         return String::new();
@@ -344,8 +344,8 @@ fn evidence_findings(evidence: &[v1::Evidence], layout: Layout) -> String {
     some_table(&COLUMNS, evidence.iter().enumerate().flat_map(noted).collect(), layout)
 }
 
-/// One column for each family, the one that matters most first; one row for each source. The same source twice in one sum
-/// has two rows.
+/// Renders the score breakdown: one column per threat family (most significant first) and one row per source. A source
+/// that contributes twice to a score gets two rows.
 fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(explanation) = &inspection.explanation else {
         return String::new();
@@ -400,7 +400,8 @@ fn sums(inspection: &v1::Inspection, layout: Layout) -> String {
     some_table(&columns, rows, layout)
 }
 
-/// The device, with the sensor kind if the port defines it: an algorithm shares its device with the scanner.
+/// Returns the device name, plus the sensor kind for custom sensors, because an algorithm shares its device with the
+/// scanner.
 fn source(one: &v1::Contribution) -> String {
     match one.sensor_kind.as_str() {
         "" => one.source.clone(),
@@ -408,7 +409,8 @@ fn source(one: &v1::Contribution) -> String {
     }
 }
 
-/// Contributions with their source and how many times it occurred before.
+/// Yields each contribution in milli-decibans, keyed by its source and the number of earlier contributions from that
+/// source.
 fn numbered(contributions: &[v1::Contribution]) -> impl Iterator<Item = ((String, usize), i32)> {
     contributions.iter().enumerate().map(|(index, one)| {
         let before = contributions
@@ -429,7 +431,8 @@ fn adds_up(family: &v1::FamilyExplanation) -> bool {
     i64::from(family.prior_milli_decibans) + adds == i64::from(family.score_milli_decibans)
 }
 
-/// What is wrong with the sums: families that do not add up, or whose score is not the one concluded from.
+/// Returns a message for each family whose contributions do not add up to its score, or whose score differs from the
+/// recorded verdict.
 pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     let Some(explanation) = &inspection.explanation else {
         return Vec::new();
@@ -453,7 +456,7 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     troubles
 }
 
-/// A conclusion records the scores of the built-in families only.
+/// Returns `None` for custom families: a conclusion records scores for built-in families only.
 fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32> {
     Some(match family {
         v1::ThreatFamily::Narcotics => scores.narcotics,
@@ -466,7 +469,7 @@ fn score_of(scores: &v1::MilliDecibans, family: v1::ThreatFamily) -> Option<i32>
     })
 }
 
-/// The conclusion in a few lines; where the inspection stands if there is none yet.
+/// Renders the conclusion, or the inspection's current stage if there is no conclusion.
 pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(conclusion) = &inspection.conclusion else {
         use v1::Stage::{Closed, Departed, Held, Released, Seized, UnderReview};
@@ -479,7 +482,7 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
     };
     let basis = match (conclusion.at_sample, conclusion.stopped) {
         (0, _) => "no sample".to_owned(),
-        (sample, true) => format!("readings up to sample {sample}; the scan stopped there because enough was known"),
+        (sample, true) => format!("readings up to sample {sample}; the scan stopped there because the evidence was sufficient"),
         (sample, false) => format!("readings up to sample {sample}; later ones changed nothing"),
     };
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
@@ -535,10 +538,10 @@ fn reason(reason: &v1::Reason) -> String {
             format!("{} evidence is too old ({} s)", source(stale.modality), stale.age_s)
         }
         Some(Why::Found(code)) => format!("finding {code}"),
-        Some(Why::PassesExhausted(passes)) => format!("{passes} passes broke off"),
+        Some(Why::PassesExhausted(passes)) => format!("{passes} passes were aborted"),
         Some(Why::NothingAgainst(_)) => "no risk indicators".to_owned(),
         Some(Why::Drifting(chart)) => format!("{chart} has drifted"),
-        None => "a reason that this version of the program does not know".to_owned(),
+        None => "a reason that this version does not recognise".to_owned(),
     };
     format!("{tier}: {why}")
 }
@@ -561,7 +564,7 @@ fn adjudications(adjudications: &[v1::Adjudication], layout: Layout) -> String {
     some_table(&COLUMNS, rows.collect(), layout)
 }
 
-/// A table, or nothing if it has no rows.
+/// Renders a table, or returns an empty string if there are no rows.
 fn some_table(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout) -> String {
     match rows.is_empty() {
         true => String::new(),
@@ -569,19 +572,19 @@ fn some_table(columns: &[Column<'_>], rows: Vec<Vec<String>>, layout: Layout) ->
     }
 }
 
-/// Grams as kilograms, exactly.
+/// Formats grams as kilograms without rounding.
 fn kilograms(grams: u64) -> String {
     let text = format!("{}.{:03}", grams / 1000, grams % 1000);
     format!("{} kg", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-/// Decibans with their sign.
+/// Formats milli-decibans as decibans with an explicit sign.
 fn signed(milli: i32) -> String {
     let sign = if milli > 0 { "+" } else { "" };
     format!("{sign}{}", decibans(i64::from(milli)))
 }
 
-/// Millionths as a percentage, exactly.
+/// Formats parts per million as a percentage without rounding.
 fn percent(ppm: u32) -> String {
     format!("{}.{:04} %", ppm / 10_000, ppm % 10_000)
 }

@@ -1,4 +1,4 @@
-//! The documents and reports of a case: each seal, bill and mass with its source.
+//! Renders a case's documents and reports, showing the source of each seal, bill and mass.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::event::Details;
@@ -39,7 +39,7 @@ pub(super) fn text(reports: &[v1::ContainerReport], layout: Layout) -> String {
     super::some_table(&COLUMNS, rows.collect(), layout)
 }
 
-/// The report or cause that an event is about.
+/// Describes the report or cause that `event` refers to, if any.
 pub(super) fn subject(event: &v1::Event) -> Option<String> {
     Some(match event.details.as_ref()? {
         Details::Reported(one) => {

@@ -1,11 +1,11 @@
-//! The scans of a case, by installed scanners and repeat passes.
+//! Renders a case's scans from installed scanners and repeat passes.
 
 use portcullis_proto::v1;
 
 use super::reason;
 use crate::layout::Layout;
 
-/// `records` has their personal data, if that was asked for.
+/// Renders each scan. `records` holds the scans' personal data, or is empty if it was not requested.
 pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], layout: Layout) -> String {
     let one = |(at, scan): (usize, &v1::Scan)| {
         let (record, verdict) = (
@@ -38,7 +38,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             "too_old" => "it was captured before this visit".to_owned(),
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),
-            "before_referral" => "an officer has asked for a scan since".to_owned(),
+            "before_referral" => "an officer has since requested a new scan".to_owned(),
             "candidate" => "it has no valid number, so it may be of another container".to_owned(),
             "damaged" => "its record is damaged, and may have lost an alarm".to_owned(),
             "nearby" => "it was matched by time alone, so it may be of another container".to_owned(),

@@ -1,4 +1,4 @@
-//! The channel, hold, examination result and parties of a case.
+//! Renders the channel, hold, examination result and parties of a case.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::inspection::ExaminationResult;
@@ -7,7 +7,7 @@ use super::super::words;
 use super::some_table;
 use crate::layout::{Column, Layout};
 
-/// Empty for an inspection that targeting has not touched.
+/// Returns an empty string if the inspection has no channel, hold or examination result.
 pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let examination = match inspection.examination() {
         ExaminationResult::Found => "something was found",
@@ -26,7 +26,7 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
         .map(words::modality)
         .chain(inspection.required_sensor_kinds.iter().cloned())
         .collect();
-    // Only callers with a customs role are told about examinations.
+    // Only callers with a customs role receive the examination result.
     let customs = inspection.examination() != ExaminationResult::Unspecified;
     layout.facts(&[
         ("channel", only_if(selected, words::channel(inspection.channel))),

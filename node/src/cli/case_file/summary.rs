@@ -1,4 +1,4 @@
-//! A case on one screen: what `inspection show` and `screen` print without `--full`.
+//! The one-screen case summary that `inspection show` and `screen` print without `--full`.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -10,7 +10,6 @@ use super::{adjudications, findings, gate, officers, scans, signed, source, why,
 use crate::failure::plain;
 use crate::layout::Layout;
 
-/// The goods items that are named.
 const GOODS: usize = 3;
 
 pub(in crate::cli) fn of_case(case: &v1::Inspection, layout: Layout) -> String {
@@ -45,7 +44,7 @@ pub(in crate::cli) fn of_case(case: &v1::Inspection, layout: Layout) -> String {
     .concat()
 }
 
-/// The headline and key facts, then these `facts` and what the verdict rests on.
+/// Renders the headline and key facts, then the caller's `facts`, then the evidence for the verdict.
 pub(in crate::cli) fn of_verdict(case: &v1::Inspection, facts: &[(&str, String)], layout: Layout) -> String {
     let noted = case.evidence.iter().flat_map(|one| &one.findings);
     let mut codes = BTreeSet::from_iter(noted.filter_map(|one| Some(one.finding.as_ref()?.code.as_str())));
@@ -91,7 +90,7 @@ fn goods(case: &v1::Inspection) -> String {
     parts.join("; ")
 }
 
-/// The probability, and the sources that changed it, strongest first.
+/// Describes the probability and the sources that changed it, largest increase first.
 fn score(family: &v1::FamilyExplanation) -> String {
     let mut sources = Vec::from_iter(family.contributions.iter().filter(|one| one.adds_milli_decibans != 0));
     sources.sort_by_key(|one| Reverse(one.adds_milli_decibans));

@@ -1,4 +1,4 @@
-//! The case file of one made-up container, whole and spoiled.
+//! Tests case file rendering with a sample container, including inconsistent scores.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A container's visit: how it comes and goes, its permit, the agencies' holds, and who collected it.
+//! Renders a container's visit: routing, permit to move, agency holds and collectors.
 
 use portcullis_proto::v1;
 
@@ -6,7 +6,7 @@ use super::super::words;
 use crate::duration::format_duration;
 use crate::layout::Layout;
 
-/// Empty if nothing is known.
+/// Returns an empty string if the inspection has no visit data.
 pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let Some(visit) = &inspection.visit else {
         return String::new();

@@ -1,4 +1,4 @@
-//! Why a container is held or released, for an officer.
+//! Renders the "Why" section, which explains to an officer why a container is held or released.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::explanation::{chance, decibans, threat};
@@ -9,8 +9,8 @@ use super::{signed, some_table, source};
 use crate::failure::plain;
 use crate::layout::{Column, Layout};
 
-/// The headline, then the sum of its family with what each source saw, the limits of the evidence, and what would change
-/// the result.
+/// Renders the headline, the score breakdown of the leading threat family, the limits of the evidence, and what would
+/// change the result.
 pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let sentence = lead(inspection, layout);
     let Some(explanation) = &inspection.explanation else {
@@ -37,10 +37,10 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     parts.concat().trim_end().to_owned()
 }
 
-/// The headline with its key facts. A single fact is already in the headline.
+/// Renders the headline and its key facts. A single fact is not listed, because the headline already states it.
 pub(super) fn lead(inspection: &v1::Inspection, layout: Layout) -> String {
     let headline = inspection.headline.as_ref();
-    // Nodes of 0.2.0 send no headline.
+    // Nodes running 0.2.0 send no headline.
     let sentence = headline.map(|one| &one.sentence);
     let sentence = sentence.or(inspection.explanation.as_ref().map(|one| &one.sentence));
     let sentence = sentence.map(|one| layout.paragraph(&plain(one))).unwrap_or_default();
@@ -66,7 +66,7 @@ fn simulation_caveat(inspection: &v1::Inspection) -> Option<&'static str> {
     }
 }
 
-/// The sum of the family that the headline names, or else the one that matters most.
+/// Returns the threat family that the headline names, falling back to the most significant family.
 pub(super) fn leading_family(inspection: &v1::Inspection) -> Option<&v1::FamilyExplanation> {
     let cause = inspection.headline.as_ref().and_then(|one| one.cause.as_ref());
     let leads = |sum: &&v1::FamilyExplanation| {
@@ -80,7 +80,7 @@ pub(super) fn leading_family(inspection: &v1::Inspection) -> Option<&v1::FamilyE
     families.iter().find(leads).or(families.first())
 }
 
-/// One line for each summand, and what the sum is compared with.
+/// Renders one row per contribution, followed by the total score and the thresholds.
 fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SOURCE"),

@@ -1,10 +1,10 @@
-//! Line charts of shares, as SVG.
+//! Renders SVG line charts of percentages.
 
 use maud::{Markup, html};
 
-/// The plot within the image: left, top, width, height.
+/// The plot area within the image: left, top, width, height.
 const PLOT: (f64, f64, f64, f64) = (52.0, 12.0, 440.0, 270.0);
-/// Colours that people with any common colour deficiency tell apart (Okabe and Ito), each with its own dashes.
+/// Colour and dash pattern of each line. The colours are from the colour-blind-safe Okabe-Ito palette.
 const PENS: [(&str, &str); 5] = [
     ("#111", "none"),
     ("#0072b2", "7 3"),
@@ -13,19 +13,19 @@ const PENS: [(&str, &str); 5] = [
     ("#cc79a7", "4 4"),
 ];
 
-/// One line. Both coordinates of a point are from 0 to 1.
+/// A data series. Both coordinates of each point range from 0 to 1.
 pub(super) struct Line {
     pub(super) name: String,
     pub(super) points: Vec<(f64, f64)>,
 }
 
-/// A chart whose vertical axis is the share that is held.
+/// A chart whose vertical axis is the fraction of containers held.
 pub(super) struct Chart<'a> {
     pub(super) across: &'a str,
     pub(super) up: &'a str,
     /// Positions on the horizontal axis, with their labels.
     pub(super) ticks: Vec<(f64, String)>,
-    /// A position to point out, with its label.
+    /// A horizontal position to highlight with a vertical line, and its label.
     pub(super) marker: Option<(f64, &'a str)>,
     pub(super) lines: Vec<Line>,
 }

@@ -1,14 +1,14 @@
-//! The new policy's rates beside those of its base, as rows for the terminal and the page.
+//! Builds the rows that compare the new policy's rates with the base policy's, for the terminal and the HTML report.
 
 use portcullis_learning::commission::percent;
 use portcullis_learning::commission::report::{ByLoad, Report};
 use portcullis_learning::recorded::Rate;
 
-/// One measure under both policies.
+/// One metric under the new policy and the base policy.
 pub(super) struct Row {
     pub(super) name: String,
     pub(super) rate: Rate,
-    /// Under the base policy, if it was measured.
+    /// The rate under the base policy, if it was measured.
     pub(super) before: Option<Rate>,
 }
 
@@ -22,7 +22,7 @@ impl Row {
     }
 }
 
-/// Detection in laden containers, and the hold rate.
+/// Returns the detection rate for laden containers and the hold rate.
 pub(super) fn headline(report: &Report) -> Vec<Row> {
     let base = report.baseline.as_ref();
     let before = base.and_then(|base| ByLoad::laden_detection(&base.by_load));
@@ -37,7 +37,7 @@ pub(super) fn headline(report: &Report) -> Vec<Row> {
     rows
 }
 
-/// The parts of the hold rate, each as a share of all honest scans.
+/// Breaks the hold rate down by kind of scan. Each part is a fraction of all compliant scans.
 pub(super) fn hold_parts(report: &Report) -> Vec<Row> {
     let rows = report.hold_parts.iter().map(|part| {
         let mut of_base = report.baseline.iter().flat_map(|base| &base.hold_parts);
@@ -51,7 +51,7 @@ pub(super) fn hold_parts(report: &Report) -> Vec<Row> {
     rows.collect()
 }
 
-/// Holds and detection for laden containers and for empty ones.
+/// Returns hold and detection rates separately for laden and empty containers.
 pub(super) fn by_load(report: &Report) -> Vec<Row> {
     let mut rows = Vec::new();
     for load in &report.by_load {

@@ -1,32 +1,32 @@
-//! The training label of a stored container, from its examination and its analysts' verdicts.
+//! Derives a stored container's training label from its examination result and the image analysts' verdicts.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_learning::recorded::labels::{HONEST, SUSPICIOUS, UNREADABLE};
 use portcullis_proto::v1::{self, ImageVerdict};
 
-/// The families whose finds show as an object, also without a mark.
+/// Threat families for which a find implies a visible object in the image, even if no analyst marked it.
 const OBJECTS: [ThreatFamily; 4] = [
     ThreatFamily::Narcotics,
     ThreatFamily::Explosives,
     ThreatFamily::Weapons,
     ThreatFamily::People,
 ];
-/// The width and height of an image in the units of a mark.
+/// Mark coordinates range from 0 to this value across the image's width and height.
 const WHOLE: u64 = 10_000;
 
-/// What is known about a container.
+/// The training label of a container.
 pub(super) struct GroundTruth {
     pub(super) class: String,
     pub(super) hides_object: bool,
-    /// The position in the evidence of the side view to use: the latest with marks, or else the latest.
+    /// Evidence index of the side view to use: the latest with marks, or else the latest.
     pub(super) image: Option<usize>,
-    /// On that image.
+    /// The analysts' marks on `image`.
     pub(super) marks: Vec<v1::ImageMark>,
 }
 
 impl GroundTruth {
-    /// A find outranks any verdict. Only an examination that `unloaded` cargo refutes a suspicion: a look through the doors,
-    /// a later image and an officer's release do not.
+    /// Labels a case. A find overrides any verdict. A suspicious verdict is refuted only by an examination that
+    /// `unloaded` the cargo, not by a door check, a later image or an officer's release.
     pub(super) fn of(case: &v1::Inspection, found: &[String], unloaded: bool) -> Self {
         let reviews_of = |at: usize| {
             case.image_reviews
@@ -69,7 +69,7 @@ impl GroundTruth {
     }
 }
 
-/// Whether this is the outcome or, in a review without one, any reader's verdict.
+/// Returns whether `verdict` is the review's outcome or, if the review has no outcome, any analyst's verdict.
 fn stands(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
     match review.outcome() {
         ImageVerdict::Unspecified => review.readings.iter().any(|reading| reading.verdict() == verdict),
@@ -77,7 +77,7 @@ fn stands(review: &v1::ImageReview, verdict: ImageVerdict) -> bool {
     }
 }
 
-/// Those on the side view, if the review ended suspicious.
+/// Returns the side-view marks from suspicious readings, provided that the review's outcome is also suspicious.
 fn upheld_marks(review: &v1::ImageReview) -> impl Iterator<Item = v1::ImageMark> {
     let upheld = |reading: &&v1::ImageReading| [reading.verdict(), review.outcome()] == [ImageVerdict::Suspicious; 2];
     let marks = review.readings.iter().filter(upheld).flat_map(|reading| &reading.marks);
@@ -86,7 +86,7 @@ fn upheld_marks(review: &v1::ImageReview) -> impl Iterator<Item = v1::ImageMark>
         .filter(|mark| mark.view() == v1::Modality::Radiography)
 }
 
-/// Left, top, right and bottom in an image of this size, rounded outwards.
+/// Converts a mark to pixels (left, top, right, bottom) for the given image size, rounding outwards.
 pub(super) fn in_pixels(mark: &v1::ImageMark, (columns, rows): (u32, u32)) -> [u32; 4] {
     let first = |edge: u32, size: u32| (u64::from(edge) * u64::from(size) / WHOLE) as u32;
     let end = |edge: u32, size: u32| (u64::from(edge) * u64::from(size)).div_ceil(WHOLE) as u32;
@@ -111,7 +111,7 @@ mod tests {
         bottom: 5_000,
     };
 
-    /// One image for each first verdict and outcome.
+    /// Builds a case with one reviewed image per `(first verdict, outcome)` pair.
     fn case(reviews: &[(ImageVerdict, ImageVerdict)]) -> v1::Inspection {
         let mut case = v1::Inspection::default();
         for (at, &(verdict, outcome)) in (0..).zip(reviews) {

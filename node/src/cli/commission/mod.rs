@@ -1,4 +1,5 @@
-//! `portcullis commission`: a policy and its models from a site's own recordings; and `sample-site`, which simulates some.
+//! `portcullis commission` trains a policy and its models on a site's recordings. `portcullis sample-site` generates
+//! simulated recordings.
 
 mod chart;
 mod comparison;
@@ -34,9 +35,9 @@ use crate::time;
 use out::Out;
 use progress::Steps;
 
-/// Containers that are taken from a cluster, unless the command says otherwise.
+/// Default number of containers to fetch from a cluster.
 pub(super) const LIMIT: u32 = 2_000;
-/// The most files that an error lists.
+/// Maximum number of files or causes listed in an error message.
 const LISTED_MAX: usize = 10;
 
 /// `portcullis commission`.
@@ -65,24 +66,25 @@ pub struct CommissionArgs {
     /// Share of compliant containers that may be held for review or exam, in percent.
     #[arg(long, value_name = "PERCENT", default_value = "10", value_parser = parse_hold_rate)]
     pub hold_rate: f64,
-    /// Policy (TOML) for everything that is not trained; by default the cluster's active policy with --from-cluster, and
-    /// else the built-in one, reduced to the sensors in the data.
+    /// Base policy (TOML) for settings that are not trained. Defaults to the active policy with --from-cluster, and
+    /// otherwise to the shipped all-detectors policy, reduced to the sensors in the data. Radiation evidence stays
+    /// required even if the data has none.
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
-    /// Do not require an X-ray image: neither a load that the beam did not penetrate nor a failed scanner holds a
-    /// container. An external algorithm of the base policy stays required, and still holds both.
+    /// Do not require an X-ray image, so an impenetrable load or a scanner failure does not hold a container. An
+    /// external algorithm in the base policy stays required, and still holds the container in both cases.
     #[arg(long, conflicts_with = "algorithm")]
     pub release_unseen: bool,
     /// External algorithm for X-ray images, to calibrate and add to the policy.
     #[arg(long, value_name = "NAME:VERSION", requires = "model_server")]
     pub algorithm: Option<Model>,
-    /// Where external algorithms run.
+    /// Model server for external algorithms.
     #[command(flatten)]
     pub server: ModelServerArgs,
     /// Name of the policy.
     #[arg(long, default_value = "commissioned")]
     pub name: String,
-    /// Use fewer training examples and tests, for a first look.
+    /// Use fewer training examples and tests, for a quick trial.
     #[arg(long)]
     pub quick: bool,
     /// Random seed. The same files and seed give the same policy.
@@ -100,12 +102,12 @@ pub struct SampleSiteArgs {
     #[arg(long, value_name = "N", default_value_t = 40)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(sample::CONTAINERS_MAX)))]
     pub containers: u32,
-    /// Random seed. Another one gives other containers of the same site.
+    /// Random seed. A different seed generates different containers for the same site.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
 }
 
-/// A percentage as a share.
+/// Parses a percentage into a fraction.
 fn parse_hold_rate(text: &str) -> Result<f64, &'static str> {
     match text.trim_end_matches('%').trim().replace(',', ".").parse::<f64>() {
         Ok(percent) if (0.01..=50.0).contains(&percent) => Ok(percent / 100.0),
@@ -168,13 +170,14 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Comm
     output.document(|| json, |layout| text::summary(&result.report, &args.to, layout))?;
     if let count @ 1.. = result.report.data.unreadable.len() {
         remark(format!(
-            "{count} files could not be read and are in no rate; the report lists them."
+            "{count} files could not be read and are excluded from all rates; the report lists them."
         ));
     }
     Ok(Exit::Ok)
 }
 
-/// The models that get side views: the new one, and those of the base that it does not replace.
+/// Returns the external algorithms that score side views: those of `base`, plus `new`, which replaces any with the same
+/// name.
 fn algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
     let of_base = algorithm::of(base).filter(|one| one.input == Modality::Radiography);
     let kept = of_base
@@ -270,7 +273,7 @@ fn refusal(error: CommissionError) -> Failure {
         CommissionError::Training(_) => {
             failure.next("check that the scans are side views: portcullis screen --image FILE")
         }
-        CommissionError::Changed(_) => failure.next("run again when nothing changes the files"),
+        CommissionError::Changed(_) => failure.next("retry when the files are no longer being modified"),
         CommissionError::Policy(_) => failure.next("check --name, --algorithm and --base"),
     }
 }

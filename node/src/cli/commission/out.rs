@@ -1,4 +1,5 @@
-//! The output directory. Files are written elsewhere first, and a policy is never there without its models and report.
+//! Writes the commissioning output. Files are staged in a temporary directory and then moved, so a policy never appears
+//! without its models and report.
 
 use std::fs::{self, File};
 use std::io;
@@ -18,21 +19,21 @@ use crate::failure::{Exit, Failure};
 pub(super) const POLICY: &str = "policy.toml";
 pub(super) const PAGE: &str = "report.html";
 pub(super) const REPORT: &str = "report.json";
-/// In the order in which they appear.
+/// The order in which the outputs are moved into place.
 const PARTS: [&str; 4] = [MODELS, PAGE, REPORT, POLICY];
-/// How the name of a directory begins that is not complete.
+/// Name prefix of the staging directory.
 const DRAFT: &str = ".commission-";
 
-/// A directory that may be written.
+/// An output directory that has been checked to be writable.
 pub(super) struct Out {
     directory: PathBuf,
-    /// It, or the nearest one above it that exists.
+    /// `directory` if it exists, otherwise its nearest existing ancestor.
     existing: PathBuf,
     replace: bool,
 }
 
 impl Out {
-    /// Finds out before the work whether the result can be written. Leaves nothing behind.
+    /// Checks, before training starts, that the result can be written to `directory`. Leaves no files behind.
     pub(super) fn check(directory: &Path, replace: bool) -> Result<Self, Failure> {
         let existing = directory
             .ancestors()
@@ -67,7 +68,7 @@ impl Out {
         Ok(out)
     }
 
-    /// A file without a name on the same disk, which vanishes with the process.
+    /// Creates an anonymous temporary file on the same disk. It is deleted when closed, even if the process is killed.
     pub(super) fn scratch(&self) -> Result<File, Failure> {
         tempfile::tempfile_in(&self.existing).map_err(|error| self.unwritable(&error))
     }
@@ -93,21 +94,21 @@ impl Out {
             };
             if bytes.len() > MODEL_BYTES_MAX {
                 let why = format!(
-                    "it would have {} bytes, and a cluster accepts {MODEL_BYTES_MAX}",
+                    "it would have {} bytes, but a cluster accepts at most {MODEL_BYTES_MAX}",
                     bytes.len()
                 );
                 return Err(files::failure(&self.directory.join(file), why).next("commission with fewer scans"));
             }
             contents.push((file, bytes));
         }
-        // Another run may have written it meanwhile.
+        // Check again, because another run may have written to the directory in the meantime.
         let out = Self::check(&self.directory, self.replace)?;
         out.publish(&contents).map_err(|error| self.unwritable(&error))
     }
 
     fn publish(&self, contents: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
         let draft = tempfile::Builder::new().prefix(DRAFT).tempdir_in(&self.existing)?;
-        // Below the temporary directory, which only its owner may read.
+        // Use a subdirectory, because the temporary directory itself is readable only by its owner.
         let new = draft.path().join("new");
         fs::create_dir_all(new.join(MODELS))?;
         for (file, bytes) in contents {
@@ -128,7 +129,7 @@ impl Out {
                     .rev()
                     .try_for_each(|(from, to)| fs::rename(to, from));
                 if undone.is_err() {
-                    // It has what is left of the earlier result.
+                    // The staging directory still holds part of the previous result.
                     _ = draft.keep();
                 }
                 return Err(error);

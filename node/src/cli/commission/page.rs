@@ -1,4 +1,4 @@
-//! The report as one HTML file that needs no network and runs no script.
+//! Renders the commissioning report as a self-contained HTML file without scripts.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,11 +13,11 @@ use super::chart::{Chart, Line};
 use super::comparison::{self, Row};
 use super::text::{self, interval};
 
-/// The most files of a list; `report.json` has all.
+/// Maximum number of files shown per list. `report.json` lists them all.
 const LISTED_MAX: usize = 500;
 
 pub(super) fn html(report: &Report) -> String {
-    // Without a model, the first limit says why.
+    // If no image model was trained, the first entry of `limits` gives the reason. Show it as a warning.
     let (warning, limits) = report
         .limits
         .split_at(usize::from(report.image_model.is_none()).min(report.limits.len()));
@@ -156,7 +156,7 @@ fn external(algorithm: &External, requested: f64) -> Markup {
         h2 { "External algorithm " (algorithm.model) }
         p {
             "Each row has its own threshold for the requested hold rate. The policy uses both: it adds half of the algorithm's "
-            "weight, as the sensor kind " code { (algorithm.kind) } ". A low score weighs nothing."
+            "weight, as the sensor kind " code { (algorithm.kind) } ". A low score adds no weight."
         }
         @if algorithm.calibration.iter().all(|(_, weight)| *weight == 0.0) {
             p.warning { "Its score does not rise with projected threats, so it gets no weight." }
@@ -304,12 +304,12 @@ fn files(data: &Data) -> Markup {
     let copied =
         |files: &[Copied]| Vec::from_iter(files.iter().map(|one| format!("{}: the same as {}", one.file, one.of)));
     let groups = [
-        ("Unreadable, and in no rate", failed(&data.unreadable)),
+        ("Unreadable, excluded from all rates", failed(&data.unreadable)),
         ("Duplicates, counted once", copied(&data.duplicates)),
-        ("Looking alike, counted as one shipment", copied(&data.look_alike)),
-        ("Judged, but unfit for training", failed(&data.untrained)),
+        ("Near-duplicates, counted as one shipment", copied(&data.look_alike)),
+        ("Evaluated, but unsuitable for training", failed(&data.untrained)),
         (
-            "Unused: not in the labels, or a declaration or background of no reading",
+            "Unused: not in the labels, or a declaration or background without a matching reading",
             data.unused.clone(),
         ),
     ];
@@ -326,10 +326,10 @@ fn files(data: &Data) -> Markup {
     }
 }
 
-/// The horizontal axis is the square root of the hold rate, which gives low rates room.
+/// Plots detection against the hold rate. The horizontal axis has a square-root scale, which spreads out low rates.
 fn curves(curves: &[Curve], requested: f64) -> Markup {
     let line = |curve: &Curve| {
-        // Detection stays as it is until the threshold passes the next honest score.
+        // Draw steps: detection is constant until the threshold passes the next compliant container's score.
         let steps = curve
             .points
             .windows(2)

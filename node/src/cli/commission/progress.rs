@@ -1,4 +1,4 @@
-//! Progress through several steps: a bar on a terminal, and an occasional line in a log.
+//! Reports progress through several steps: as a bar on a terminal, otherwise as periodic log lines.
 
 use std::cell::RefCell;
 use std::io::IsTerminal as _;
@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use crate::cli::learning::Progress;
 use crate::output::remark;
 
-/// How often a log gets a line about one step.
+/// Minimum interval between log lines for the same step.
 const LINE_EVERY: Duration = Duration::from_secs(15);
 
-/// The step that is under way, its bar, and when it was last mentioned.
+/// The current step's name, its progress bar, and the time of its last log line.
 pub(in crate::cli) struct Steps(RefCell<Option<(&'static str, Progress, Instant)>>);
 
 impl Steps {

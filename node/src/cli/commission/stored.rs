@@ -1,4 +1,4 @@
-//! The containers of a cluster, with their readings copied to a scratch file so that memory does not grow with them.
+//! Loads training data from a cluster. Readings are copied to a scratch file to bound memory use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -26,22 +26,24 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::remark;
 
-/// Containers, and where their readings are.
+/// Containers fetched from a cluster, with their readings in a scratch file.
 pub(in crate::cli) struct Stored {
     containers: Vec<Container>,
-    /// Offset and length in the scratch file.
+    /// Byte offset and length in the scratch file, by container index and modality.
     places: BTreeMap<(usize, Modality), (u64, usize)>,
-    /// By container.
+    /// Image marks, indexed like `containers`.
     marks: Vec<Vec<v1::ImageMark>>,
-    /// The inspections whose cargo an examination has unloaded.
+    /// Inspections whose cargo was unloaded during an examination.
     unloaded: BTreeSet<u64>,
     scratch: File,
     written: u64,
     unreadable: Vec<Unreadable>,
 }
 
-/// The newest `limit` scanned containers of a period, and as many older ones in which something was found. A container without a
-/// find, seizure or adverse verdict is presumed honest even if it was held: leaving those out would understate the hold rate.
+/// Fetches the newest `limit` scanned containers of `period`, plus up to `limit` older containers with a find.
+///
+/// A container without a find, seizure or adverse verdict is presumed compliant even if it was held. Excluding such
+/// containers would understate the hold rate.
 pub(in crate::cli) async fn fetch(
     cluster: &Cluster,
     period: Period,
@@ -87,7 +89,8 @@ pub(in crate::cli) async fn fetch(
         consistency: v1::Consistency::Quorum.into(),
         ..Default::default()
     };
-    // Readings that retention has deleted count, or the search would go on through all of history.
+    // Containers whose readings were deleted by retention count towards the limit. Otherwise the search would scan the
+    // entire history.
     let (mut tried, mut undecided) = (0, 0);
     while tried < limit {
         let page = cluster.ask(&request).await?;
@@ -126,7 +129,8 @@ pub(in crate::cli) async fn fetch(
 }
 
 impl Stored {
-    /// False for an exercise, and for a container that neither scanner nor portal has seen.
+    /// Adds an inspection and copies its readings. Returns `false` for an exercise, or if there is no X-ray or
+    /// radiation evidence.
     async fn add(&mut self, cluster: &Cluster, number: u64, found: &[String]) -> Result<bool, Failure> {
         let answer = inspection::get(cluster, Target::Inspection(number), v1::InspectionView::Full).await?;
         let case = answer.inspection.unwrap_or_default();
@@ -156,7 +160,7 @@ impl Stored {
                 continue;
             };
             self.scratch.write_all_at(&kept, self.written).map_err(|error| {
-                Failure::new(Exit::Error, format!("cannot keep a copy of the readings: {error}"))
+                Failure::new(Exit::Error, format!("cannot save a copy of the readings: {error}"))
                     .field("--to")
                     .next("make room on that disk, or lower --limit")
             })?;
@@ -179,7 +183,8 @@ impl Stored {
     }
 }
 
-/// With the image that `truth` is about and the latest evidence of each other source, except rescans: only doubtful containers have one.
+/// Builds a training container from the image that `truth` selects and the latest evidence of every other modality.
+/// Rescans are excluded, because only suspect containers have them.
 fn container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Container, InvalidField> {
     let manifest = decode_stored_manifest(case.manifest.unwrap_or_default())?;
     let image = truth.image.map(|at| case.evidence[at].clone());

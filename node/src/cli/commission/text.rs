@@ -1,4 +1,4 @@
-//! The result of commissioning in words: for the terminal, and the parts that the page shares.
+//! Formats the commissioning result for the terminal. The HTML report shares some of these helpers.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::comparison::{self, Row};
 use super::out::{PAGE, POLICY};
 use crate::layout::{Column, Layout};
 
-/// The most files of a kind that the terminal lists.
+/// Maximum number of files shown per list.
 const LISTED_MAX: usize = 20;
 
 pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
@@ -75,7 +75,7 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
     [
         format!("{facts}\n"),
         layout.section("Check before use", |layout| layout.bullets(&report.warnings)),
-        layout.section("On shipments that did not train, with exact 95 % intervals", |layout| {
+        layout.section("On held-out shipments, with exact 95 % intervals", |layout| {
             layout.table(&COLUMNS, rows.collect())
         }),
         layout.section("Changes to the base policy", |layout| layout.bullets(&report.changes)),
@@ -134,7 +134,7 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
     rates
 }
 
-/// What was read, in a line.
+/// Summarizes the input data on one line.
 pub(super) fn data(data: &Data) -> String {
     let counts = [
         (data.honest_passes, "compliant portal pass", "compliant portal passes"),

@@ -1,4 +1,4 @@
-//! Memory, open files and the disk.
+//! Checks the machine's free memory, open file limit and disk.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -10,14 +10,14 @@ use rustix::process::{Resource, getrlimit};
 
 use super::Finding;
 
-/// A node with two lanes takes less than half of it.
+/// A node with two lanes uses about half of this.
 const MEMORY: u64 = 512 << 20;
-/// A node, its lanes and some hundred clients.
+/// Enough for a node, its lanes and a few hundred clients.
 const FILES: u64 = 4096;
-/// Writes that are timed, and how long that may take in all.
+/// The disk benchmark stops after this many writes or after `BENCHMARK_TIME_LIMIT`, whichever comes first.
 const WRITES: usize = 50;
 const TIMING: Duration = Duration::from_secs(2);
-/// Disks for databases take less than that, and every commit waits for it.
+/// Database-grade disks sync faster than this. Every commit waits for a sync.
 const SLOW: Duration = Duration::from_millis(10);
 
 pub(super) fn memory() -> Finding {
@@ -51,7 +51,7 @@ pub(super) fn files() -> Finding {
     }
 }
 
-/// The disk of the data folder: of what is there already if the folder is not.
+/// Checks the disk that holds the data directory, or its nearest existing ancestor if the directory does not exist yet.
 pub(super) fn folder(folder: &Path) -> Vec<Finding> {
     let about = "data folder";
     let absolute = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
@@ -91,7 +91,8 @@ pub(super) fn folder(folder: &Path) -> Vec<Finding> {
     found
 }
 
-/// File systems that do not keep what was written, or not safely.
+/// Flags file systems that are ephemeral or unreliable (tmpfs, overlayfs, NFS and SMB), identified by their `statfs`
+/// magic number.
 fn passing(kind: u64) -> Option<Finding> {
     let about = "data folder";
     let finding = match kind {
@@ -115,9 +116,9 @@ fn passing(kind: u64) -> Option<Finding> {
     Some(finding)
 }
 
-/// How long it takes to write a little safely, each time.
+/// Times small synced writes in `dir` and returns the latencies, sorted.
 fn times(folder: &Path) -> std::io::Result<Vec<Duration>> {
-    // Has no name, and is gone when this ends.
+    // An anonymous file, deleted on drop.
     let mut file = tempfile::tempfile_in(folder)?;
     let began = Instant::now();
     let mut times = Vec::new();
@@ -165,7 +166,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let found = folder(&dir.path().join("north/data"));
         assert!(found[0].what.ends_with("north/data can be created"), "{found:?}");
-        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "nothing is left");
+        assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "no files left behind");
         assert_eq!(passing(0x0102_1994).unwrap().state, State::Bad);
     }
 

@@ -1,4 +1,5 @@
-//! `portcullis doctor`: whether a machine and its configuration are fit for a node, before it starts and while it runs.
+//! `portcullis doctor`: checks that a machine and its configuration are suitable for a node, whether or not the node is
+//! running.
 
 mod machine;
 mod model_servers;
@@ -27,7 +28,6 @@ pub struct DoctorArgs {
     set: Vec<String>,
 }
 
-/// How something is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
     Good,
@@ -35,13 +35,13 @@ enum State {
     Bad,
 }
 
-/// What was looked at, and what was seen.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Finding {
     state: State,
     about: &'static str,
     what: String,
-    /// What to do; empty if it is good.
+    /// The suggested fix. Empty if the check passed.
     next: String,
 }
 

@@ -1,4 +1,4 @@
-//! Whether the configured model servers answer.
+//! Checks that the configured model servers are ready.
 
 use portcullis_config::{ModelServerSection, NodeConfig};
 use portcullis_inference::Client;

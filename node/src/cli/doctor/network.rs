@@ -1,4 +1,4 @@
-//! The node's address, its certificate, the other nodes with their clocks, and what else it speaks to.
+//! Checks the node's listen address and certificate, its peers' reachability and clock skew, and external services.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,9 +22,9 @@ use crate::invitation::CONFIG_DIR;
 use crate::ownership::{Owner, SERVICE_USER};
 use crate::time;
 
-/// How long anybody may take to answer.
 const ANSWER: Duration = Duration::from_secs(2);
-/// Validates the certificates with the code of a node that starts. Other nodes are asked with them from then on.
+/// Validates the certificates with the same code as node startup, and installs them as the client identity for later
+/// requests to peers.
 pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
     let about = "certificate";
     let identity = match process::identify(config) {
@@ -153,7 +153,8 @@ async fn own(config: &NodeConfig) -> Finding {
     }
 }
 
-/// Another node, and how far its clock is ahead of this machine's, milliseconds.
+/// Checks that a peer responds. Also returns the peer's name and how far its clock is ahead of the local clock, in
+/// milliseconds.
 async fn other(address: &str, name: &str, clock: PortClock) -> (Finding, Option<(String, i64)>) {
     let about = "other node";
     let (began, asked) = (Instant::now(), time::now());

@@ -1,4 +1,4 @@
-//! Whether a copy of the data would survive the loss of this site.
+//! Checks that a copy of the data would survive the loss of this site.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::time;
 
 const ABOUT: &str = "off-site copy";
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-/// As in the alert `PortcullisNoOffSiteCopy`.
+/// Matches the threshold of the `PortcullisNoOffSiteCopy` alert.
 const BACKUP_AGE_MAX_MS: u64 = 26 * 3_600_000;
 
 pub(super) async fn look(config: &NodeConfig) -> Finding {
@@ -33,7 +33,7 @@ fn judge(nodes: Option<&[v1::Node]>, backup_age_ms: Option<u64>) -> Finding {
     let members = || nodes.into_iter().flatten().filter(|node| !node.leaving);
     let mut standbys = match nodes {
         Some(_) => "there is no standby".to_owned(),
-        None => "no node responds to say whether there is a standby".to_owned(),
+        None => "the standby status is unknown because no node responds".to_owned(),
     };
     for node in members().filter(|node| node.standby.is_some()) {
         let name = format!("the standby node-{}", node.id);

@@ -1,4 +1,4 @@
-//! Whether the telemetry settings can be used, and the collector accepts each signal.
+//! Checks that the telemetry settings are valid and that the collector accepts each signal.
 
 use std::time::Duration;
 

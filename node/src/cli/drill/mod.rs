@@ -1,4 +1,5 @@
-//! `portcullis drill`: practise on the cluster that runs what to do when a node is lost, cut off, slow or wrong.
+//! `portcullis drill`: injects faults into a running cluster to rehearse node loss, network partitions, and slow or
+//! faulty nodes.
 
 mod plan;
 mod site_loss;
@@ -21,7 +22,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::{Output, remark};
 
-/// Drills.
+/// `portcullis drill`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum DrillCommand {
     /// List the built-in drills.
@@ -52,7 +53,7 @@ pub enum DrillCommand {
         /// Require approval of each drill by someone other than the person who runs it.
         #[arg(long, visible_alias = "four-eyes", value_name = "yes|no", required = true, action = ArgAction::Set, value_parser = BoolishValueParser::new(), hide_possible_values = true)]
         second_person: bool,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -163,7 +164,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
     }
 }
 
-/// Runs a drill if it may begin, and reports.
+/// Checks a drill's preconditions, runs the drill, and prints its report.
 async fn lead(
     cluster: &Cluster,
     output: &mut Output,
@@ -184,7 +185,7 @@ async fn lead(
     let unfit = |folder, error| files::failure(folder, format!("cannot write reports to this directory: {error}"));
     let (mut earlier, mut again) = (Vec::new(), format!("portcullis drill run {}", quoted(name)));
     if let Some(folder) = to {
-        // Before anything is hurt for a report that could not be kept.
+        // Check that the report can be saved before injecting any fault.
         let fit = std::fs::create_dir_all(folder).and_then(|()| tempfile::tempfile_in(folder));
         earlier = fit
             .and_then(|_| Report::read_all(folder))
@@ -212,7 +213,7 @@ async fn lead(
     Ok(exit(&report.verdict))
 }
 
-/// One word for a shell.
+/// Quotes `word` for a shell, if necessary.
 fn quoted(word: &str) -> String {
     match word.chars().all(|char| char.is_alphanumeric() || "-_./".contains(char)) {
         true => word.to_owned(),

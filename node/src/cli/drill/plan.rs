@@ -10,7 +10,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
 
-/// What comes to simulated lanes, for people.
+/// Describes the traffic and detector faults on a drill's simulated lanes.
 fn coming(lanes: &SimulatedLanes) -> String {
     let wrong = lanes.wrong.map(|(detector, wrong)| {
         let does = match wrong {
@@ -26,7 +26,7 @@ fn coming(lanes: &SimulatedLanes) -> String {
         lanes.containers,
         wrong.unwrap_or_default(),
         if lanes.officer {
-            " A simulated officer rules on each."
+            " A simulated officer decides each case."
         } else {
             ""
         }
@@ -64,7 +64,7 @@ pub(super) async fn plan(
                     + match fault.during {
                         None => "",
                         Some(Moment::Scan) => " in the middle of a scan",
-                        Some(Moment::Ruling) => " as an officer sends a ruling",
+                        Some(Moment::Ruling) => " as an officer sends a decision",
                     },
                 match fault.lasts.as_secs() {
                     0 => String::new(),

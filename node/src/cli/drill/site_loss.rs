@@ -28,7 +28,7 @@ pub struct SiteLossArgs {
     /// Add a scanner gateway and two analysts, with eight of this directory's X-ray images (JPEG, PNG or TIFF).
     #[arg(long, value_name = "DIR")]
     scans: Option<PathBuf>,
-    /// Lose a single machine and restore its backup, instead of promoting a standby.
+    /// Simulate the loss of a single machine and restore its backup, instead of promoting a standby.
     #[arg(long, conflicts_with_all = ["delay_ms", "bandwidth"])]
     single_machine: bool,
 }

@@ -1,4 +1,4 @@
-//! The drill that is under way, for those who do not lead it: looking at it, and stopping it.
+//! `portcullis drill status` and `stop`: inspect or stop a drill that another process is running.
 
 use portcullis_config::Does;
 use portcullis_proto::v1;

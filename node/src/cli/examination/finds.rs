@@ -1,4 +1,4 @@
-//! The finds of `inspection examine`. Each `--found` starts one, and the options after it describe it.
+//! Parses the finds of `inspection examine`. Each `--found` starts a new find, which the following options describe.
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use portcullis_domain::evidence::ThreatFamily;
@@ -15,14 +15,14 @@ const OPTIONS: [(&str, &str, &str); 7] = [
         "A find: narcotics, explosives, nuclear, weapons, people, undeclared or custom:NAME. Repeatable",
     ),
     ("goods", "TEXT", "The goods that were found; required for each find"),
-    ("quantity", "NUMBER", "Their quantity, such as 12.5; with --unit"),
+    ("quantity", "NUMBER", "Quantity, such as 12.5; requires --unit"),
     ("unit", "UNIT", "Unit of the quantity, such as kg or pieces"),
-    ("value", "AMOUNT", "Their estimated value; with --currency"),
+    ("value", "AMOUNT", "Estimated value; requires --currency"),
     ("currency", "CODE", "Currency of the value (ISO 4217), such as EUR"),
-    ("hiding-place", "TEXT", "Where they were hidden"),
+    ("hiding-place", "TEXT", "Where the goods were hidden"),
 ];
 
-/// The options that describe finds, in the order of the command line: a position in [`OPTIONS`], and the value.
+/// The options that describe finds, in command-line order. Each is an index into [`OPTIONS`] and a value.
 #[derive(Debug, Clone)]
 pub(super) struct FindArgs(Vec<(usize, String)>);
 
@@ -62,7 +62,7 @@ impl FromArgMatches for FindArgs {
 }
 
 impl FindArgs {
-    /// Options before the first `--found` belong to the first find.
+    /// Groups the options into finds. Options before the first `--found` belong to the first find.
     pub(super) fn finds(&self) -> Result<Vec<v1::ExaminationFind>, Failure> {
         let mut groups: Vec<[Option<&str>; 7]> = Vec::new();
         for (option, value) in &self.0 {
@@ -124,7 +124,8 @@ fn find(
     })
 }
 
-/// A number of 0 or more, exactly, in units of its last allowed decimal place. A comma could mean two things, so it is refused.
+/// Parses a non-negative decimal as a fixed-point integer with `places` decimal places. Commas are rejected, because
+/// they could be decimal or thousands separators.
 fn scaled(option: &str, text: &str, places: usize) -> Result<i64, Failure> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = format!("{whole}{fraction:0<places$}");

@@ -1,4 +1,5 @@
-//! `portcullis inspection order-nqr` and `record-nqr`: the NQR check of unloaded goods, in the release gate and in notes.
+//! `portcullis inspection order-nqr` and `record-nqr`: order and record an NQR check of unloaded goods. The status goes
+//! into the release gate, and the details into a case note.
 
 mod result;
 
@@ -28,7 +29,7 @@ use crate::output::Output;
 pub struct OrderNqrArgs {
     #[command(flatten)]
     target: TargetArg,
-    /// Which goods to check, and why; kept in the log.
+    /// Goods to check, and the reason; recorded in the log.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
@@ -43,7 +44,7 @@ pub struct RecordNqrArgs {
     /// The instrument's readings of one package (JSON Lines); see docs/reference/detectors.md.
     #[arg(value_name = "FILE")]
     readings: PathBuf,
-    /// Which package was in the coil.
+    /// The package that was measured.
     #[arg(long, value_name = "TEXT")]
     package: String,
     /// More resonance lines to search for, besides the built-in ones (CSV or xlsx).
@@ -99,7 +100,8 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
     let unrecorded = |failure: Failure| failure.next(format!("this result is not in the case: {headline}"));
     let status = check.verdict();
     let mut told = format!("Recorded in insp-{inspection}");
-    // If the command stops halfway, the container must stay stopped: an alarm precedes its note, and an all-clear follows it.
+    // If the command is interrupted, the container must remain held. So report an alarm before adding its note, and an
+    // all-clear only afterwards.
     if status.stops_container() {
         report_status(cluster, &context, inspection, status)
             .await
@@ -140,7 +142,7 @@ fn one_line<'a>(option: &str, text: &'a str, bytes_max: usize) -> Result<&'a str
     Ok(text)
 }
 
-/// What the check needs of the manifest.
+/// Returns a manifest with only the commodity codes, which is all that the NQR check needs.
 fn declared_codes(case: &v1::Inspection) -> Manifest {
     let goods = case.manifest.iter().flat_map(|manifest| &manifest.goods);
     let goods = goods.map(|item| GoodsItem {
@@ -168,7 +170,7 @@ async fn add_note(
     Ok(cluster.ask(&request).await?.applied)
 }
 
-/// The report has a request id that follows from the note's, so that a repeated command makes it once.
+/// Reports the NQR status. The request ID is derived from the note's, so retrying the command is idempotent.
 async fn report_status(
     cluster: &Cluster,
     context: &Context,

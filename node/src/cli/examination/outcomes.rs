@@ -1,4 +1,4 @@
-//! The cluster's examination outcomes, for `policy outcomes` and `risk train --from-cluster`.
+//! Fetches and formats examination outcomes for `policy outcomes` and `risk train --from-cluster`.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Amount, GoodsItem, Manifest};
@@ -16,7 +16,7 @@ use crate::failure::Failure;
 use crate::layout::{Column, Layout};
 use crate::time;
 
-/// Visits the outcomes of a period, newest first.
+/// Calls `visit` for each outcome in `period`, newest first.
 pub(in crate::cli) async fn each(
     cluster: &Cluster,
     period: Period,
@@ -40,12 +40,12 @@ pub(in crate::cli) async fn each(
     }
 }
 
-/// A probability in millionths as a fraction.
+/// Converts parts per million to a fraction.
 pub(in crate::cli) fn probability(ppm: u32) -> f64 {
     f64::from(ppm) / f64::from(CERTAIN_PPM)
 }
 
-/// An outcome with the parts of its manifest that risk models read.
+/// Converts an outcome to a training example, with only the manifest fields that risk models use.
 pub(in crate::cli) fn examined(outcome: v1::ExaminationOutcome) -> Examined {
     let inspection = outcome.inspection.unwrap_or_default();
     let manifest = inspection.manifest.unwrap_or_default();
@@ -114,14 +114,14 @@ pub(in crate::cli) fn table(outcomes: &[v1::ExaminationOutcome], layout: Layout)
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// The families that were found.
+/// Returns the names of the threat families that were found.
 pub(in crate::cli) fn found(outcome: &v1::ExaminationOutcome) -> Vec<String> {
     let built_in = outcome.found().filter(|family| *family != v1::ThreatFamily::Custom);
     let built_in = built_in.map(|family| words::family(family.into()));
     built_in.chain(outcome.custom_found.iter().cloned()).collect()
 }
 
-/// How it was selected, in the words of an outcomes file.
+/// Returns how the container was selected, as spelled in an outcomes file.
 pub(in crate::cli) fn selection(outcome: &v1::ExaminationOutcome) -> &'static str {
     if outcome.random { "random" } else { "targeted" }
 }

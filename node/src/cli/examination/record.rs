@@ -44,7 +44,7 @@ pub struct ExamineArgs {
     /// Number of the new seal.
     #[arg(long, value_name = "SEAL")]
     new_seal: Option<String>,
-    /// Notes, kept in the personal data store. Put names of people here, not in the other options.
+    /// Notes, saved in the personal data store. Put names of people here, not in the other options.
     #[arg(long, value_name = "TEXT")]
     notes: Option<String>,
     /// Photo to attach: JPEG, PNG or WebP, at most 16 MiB. Repeatable.
@@ -85,7 +85,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
         .map(|file| read_photo(file))
         .collect::<Result<_, _>>()?;
     let inspection = args.target.number(cluster).await?;
-    // A repeated request would count the photos that it has already attached twice.
+    // Skip this check on a retry, where photos that are already attached would be counted twice.
     if !photos.is_empty() && args.options.request_id.is_none() {
         check_room(photos.len() + super::get(cluster, inspection).await?.photos.len())?;
     }
@@ -174,7 +174,7 @@ fn read_photo(file: &Path) -> Result<Vec<u8>, Failure> {
     Ok(bytes)
 }
 
-/// Each photo has a request id that follows from the record's, so that a repeated command attaches it once.
+/// Derives a photo's request ID from the record's, so that a retry does not attach the photo twice.
 fn photo_context(record: &Context, at: usize) -> Option<v1::RequestContext> {
     let digest = Digest::of(record.request.as_str().as_bytes());
     encode(record).map(|context| v1::RequestContext {

@@ -1,4 +1,4 @@
-//! A verdict with its marks, as typed.
+//! Parses an image verdict and its marks from the command line.
 
 use clap::{Args, ValueEnum};
 use portcullis_proto::v1;
@@ -12,10 +12,11 @@ pub(super) struct ReportArgs {
     /// The verdict.
     #[arg(value_enum, ignore_case = true)]
     verdict: Verdict,
-    /// A suspicious place, in percent of the image from its top left. Start with `above:` for the view from above. Repeat for several.
+    /// A suspicious region, in percent of the image from its top left. Prefix with `above:` for the view from above.
+    /// Repeatable.
     #[arg(long, value_name = "LEFT,TOP,RIGHT,BOTTOM[:COMMENT]", value_parser = mark)]
     mark: Vec<v1::ReadingMark>,
-    /// A remark for officers. Like the comments, it is kept in the personal data store.
+    /// A remark for officers. Remarks and mark comments are saved in the personal data store.
     #[arg(long, value_name = "TEXT")]
     remark: Option<String>,
     #[command(flatten)]
@@ -24,9 +25,9 @@ pub(super) struct ReportArgs {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Verdict {
-    /// Nothing in the image speaks against a release.
+    /// The image shows nothing suspicious.
     Clear = v1::ImageVerdict::Clear as isize,
-    /// The marked places need a closer look.
+    /// The marked regions need further inspection.
     Suspicious = v1::ImageVerdict::Suspicious as isize,
     /// The image does not show the load well enough.
     Unreadable = v1::ImageVerdict::Unreadable as isize,

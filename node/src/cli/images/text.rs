@@ -1,4 +1,4 @@
-//! The reading room and an analyst's images, for a terminal.
+//! Renders the reading room's status and an analyst's assigned images for the terminal.
 
 use portcullis_command::duration::format_duration;
 use portcullis_proto::v1;

@@ -1,4 +1,4 @@
-//! `portcullis scanner lost`: the scans and passes whose images or other readings no node has.
+//! `portcullis scanner lost`: lists the scans and passes whose images or other readings are missing from every node.
 
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Resu
         },
     )?;
     if !complete {
-        remark("The nodes are still checking what they lack; run this again when they have finished.");
+        remark("The nodes are still checking for missing data; run this again when they have finished.");
     }
     if !scans.is_empty() {
         remark("Restore them with `portcullis scanner submit FOLDER` or `portcullis cluster import --from DIR`.");

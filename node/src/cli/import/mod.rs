@@ -14,7 +14,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// Bytes in one message.
+/// Maximum payload size of one streamed message.
 const PART_BYTES: usize = 32 << 10;
 
 /// The result for one kind of data.
@@ -22,7 +22,7 @@ const PART_BYTES: usize = 32 << 10;
 struct Imported {
     imported: u64,
     still_lost: u64,
-    /// The nodes had finished checking what they lack.
+    /// Whether the nodes had finished checking for missing data.
     complete: bool,
 }
 
@@ -48,7 +48,7 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
             let line = |what: &str, done: Imported| {
                 let more = match done.complete {
                     true => "",
-                    false => ". The nodes are still checking what they lack: run this again when they have finished",
+                    false => ". The nodes are still checking for missing data: run this again when they have finished",
                 };
                 let (imported, lost, from) = (done.imported, done.still_lost, from.display());
                 format!("Imported {imported} {what}; {lost} lost {what} were not found in {from}{more}")

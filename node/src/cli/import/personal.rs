@@ -19,18 +19,18 @@ use crate::failure::{CallKind, Failure};
 use crate::output::remark;
 use crate::personal_copies;
 
-/// Records are sent once they have this size, or this many parts.
+/// A batch is sent once it reaches this size or `BATCH_CHUNKS` chunks.
 const CALL_BYTES: usize = 4 << 20;
 const CALL_PARTS: usize = 1024;
 
 pub(super) enum Source {
     Directory(Box<PersonalRecords>),
-    /// With its backups, newest first.
+    /// A backup store and its backups, newest first.
     Store(Store, Vec<Stored>),
 }
 
 impl Source {
-    /// None for a directory without a personal data store.
+    /// Returns `None` for a directory without a personal data store.
     pub(super) async fn open(from: &Path) -> anyhow::Result<Option<Self>> {
         let Some(url) = store_url(from) else {
             let records = PersonalRecords::open(from, &std::env::temp_dir())?;
@@ -42,7 +42,7 @@ impl Source {
     }
 }
 
-/// One node, and the records that it lacks.
+/// The node to import into, and the records that it is missing.
 struct Target<'a> {
     cluster: &'a Cluster,
     node: PrivacyServiceClient<PacedChannel>,
@@ -73,7 +73,7 @@ pub(super) async fn import(cluster: &Cluster, source: Option<Source>) -> Result<
         }
         None => {}
     }
-    // Another node may have what this one lacks.
+    // Records missing from the target may exist on another node, so take the minimum over all nodes.
     let copies = personal_copies::of(cluster).await?.unwrap_or_default();
     let answered = copies
         .nodes
@@ -88,7 +88,7 @@ pub(super) async fn import(cluster: &Cluster, source: Option<Source>) -> Result<
 }
 
 impl<'a> Target<'a> {
-    /// The first node that lists what it lacks; none if the nodes are older than 0.4.0.
+    /// Connects to the first node that can list its missing records. Returns `None` if the nodes are older than 0.4.0.
     async fn find(cluster: &'a Cluster) -> Result<Option<Self>, Failure> {
         let mut last = Status::unavailable("no node was queried");
         for number in 0..cluster.size() {
@@ -130,7 +130,7 @@ impl<'a> Target<'a> {
     async fn fill_from(&mut self, records: &mut PersonalRecords) -> Result<(), Failure> {
         let (mut parts, mut size, mut unreadable) = (Vec::new(), 0, Vec::new());
         for id in self.missing.clone() {
-            // One damaged page must not hide the records after it.
+            // Continue after an error, so that a damaged page does not block the remaining records.
             let Ok(Some((kind, bytes))) = records.get(id).map_err(|error| unreadable.push(failed(&error).what)) else {
                 continue;
             };

@@ -27,7 +27,7 @@ enum Source {
     /// A directory without readings.
     Empty,
     Directory(StoredReadings),
-    /// With one backup of each cluster in it.
+    /// A backup store, with one backup per cluster.
     Store(Store, Vec<Stored>),
 }
 
@@ -63,14 +63,14 @@ impl Source {
 
 pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, Failure> {
     let source = Source::open(from).await.map_err(|error| failed(&error))?;
-    // After a removal or a restore, the nodes need a moment to find out what is lost.
+    // After a node removal or a restore, the nodes need time to detect which readings are lost.
     let copies = readings::copies_after_a_change(cluster).await;
     let (mut imported, mut absent, mut after) = (0_u64, 0_u64, Bytes::new());
     let interrupted = |status: &Status, imported: u64| {
         Failure::of_status(status, CallKind::Read)
             .next(format!("{imported} were imported; run the command again for the rest"))
     };
-    // A node checks a recipe against its original file, so recipes go last.
+    // Import derived readings last, because a node verifies them against their original file.
     let mut recipes = Vec::new();
     loop {
         let page = cluster
@@ -125,7 +125,8 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
     })
 }
 
-/// Gives one reading to the first node that takes it. Returns false if this reading is refused, and fails if others would fail too.
+/// Sends a reading to each node in turn until one accepts it. Returns `false` if this particular reading is rejected.
+/// Fails on errors that would also affect other readings.
 async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<bool, Status> {
     let mut refusal = None;
     let mut last = Status::unavailable("no node was queried");

@@ -1,4 +1,4 @@
-//! `portcullis lane add`: a new lane and the keys of its devices in one step.
+//! `portcullis lane add`: creates a lane and generates its device keys in one step.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// Seconds that a pass usually takes, as in a configuration that does not say.
+/// Typical duration of a pass. Matches the default in the configuration file.
 const USUAL_PASS_S: u32 = 120;
 
 /// `portcullis lane add`.

@@ -1,4 +1,4 @@
-//! `portcullis lane show`, `define`, `set-device` and `remove-device`: how lanes are defined, and changing that.
+//! `portcullis lane show`, `define`, `set-device` and `remove-device`: show and change lane definitions.
 
 use std::path::Path;
 use std::str::FromStr;
@@ -48,7 +48,7 @@ impl FromStr for DeviceKey {
     }
 }
 
-/// What a device is.
+/// A device kind parsed from the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DeviceKindArg(pub(super) DeviceKind);
 
@@ -60,7 +60,7 @@ impl FromStr for DeviceKindArg {
     }
 }
 
-/// The definitions that hold, by number.
+/// Fetches the current lane definitions, ordered by lane number.
 pub(super) async fn current(cluster: &Cluster) -> Result<Vec<LaneSpec>, Failure> {
     let request = v1::ListLanesRequest {
         terminal: String::new(),
@@ -167,7 +167,7 @@ pub(super) async fn define(
     Ok(Exit::Ok)
 }
 
-/// Each lane is a write of its own, which the same command may repeat.
+/// Derives a request ID per lane. Each lane is a separate write, which must be idempotent if the command is retried.
 fn of_lane(request: &RequestId, lane: LaneId) -> Result<RequestId, Failure> {
     let id = RequestId::new(format!("{request}-{lane}"));
     id.map_err(|error| Failure::usage("--request-id", error.to_string()))
@@ -221,7 +221,7 @@ pub(super) async fn remove_device(
     change_device(cluster, output, &spec, device, options, &done).await
 }
 
-/// Defines a lane of which one device has changed.
+/// Submits a lane definition in which `device` has changed, and reports the result.
 async fn change_device(
     cluster: &Cluster,
     output: &mut Output,

@@ -19,7 +19,7 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, terminal: Option<
     Ok(Exit::Ok)
 }
 
-/// The lanes of a terminal, or all.
+/// Fetches the lanes of `terminal`, or all lanes if it is empty.
 pub(in crate::cli) async fn get(cluster: &Cluster, terminal: String) -> Result<v1::ListLanesResponse, Failure> {
     let request = v1::ListLanesRequest {
         terminal,
@@ -75,7 +75,7 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// What a device is, in a word, and whether it is adrift or not there.
+/// Returns the device's kind, flagged if the device is absent or drifting.
 fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
     let word = match &device.kind {
         Some(v1::device::Kind::Sensor(modality)) => words::modality(*modality),
@@ -90,7 +90,7 @@ fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
     }
 }
 
-/// An installed scanner with its sensors, and its fault if it has one.
+/// Returns an installed scanner's name, its sensors, and any fault.
 fn scanner(scanner: &v1::LaneScanner, layout: Layout) -> String {
     let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
     let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));

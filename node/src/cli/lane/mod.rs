@@ -1,10 +1,10 @@
 //! `portcullis lane`.
 //!
-//! | file | idea |
+//! | module | contents |
 //! |---|---|
-//! | `mod` | the commands; opening, closing and removing lanes |
+//! | `mod` | subcommand definitions; opening, closing and removing lanes |
 //! | `list` | `ls` |
-//! | `define` | `show`, `define` and the devices of a lane |
+//! | `define` | `show`, `define`, `set-device` and `remove-device` |
 
 mod add;
 mod define;
@@ -101,7 +101,7 @@ Example:
     Open {
         /// Lane ID, such as 3.
         lane: LaneId,
-        /// Reason, kept in the log and shown beside the lane.
+        /// Reason, recorded in the log and shown next to the lane.
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
         /// Request options.
@@ -112,7 +112,7 @@ Example:
     Close {
         /// Lane ID, such as 3.
         lane: LaneId,
-        /// Reason, kept in the log and shown beside the lane.
+        /// Reason, recorded in the log and shown next to the lane.
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
         /// Request options.
@@ -124,7 +124,8 @@ Example:
 Example:
   portcullis lane observe 3 --reason \"trial beside the present process\"")]
     Observe(ModeArgs),
-    /// Make an observe-only lane release and hold containers. Its observed containers that are still in the port come under review.
+    /// End observe-only mode, so the lane releases and holds containers. Observed containers still in the port go to
+    /// review.
     Enforce(ModeArgs),
     /// Replay a recorded portal pass or X-ray image of a container on an open lane.
     ///
@@ -143,7 +144,7 @@ Example, in a demo with eight lanes:
 pub struct ModeArgs {
     /// Lane ID, such as 3.
     lane: LaneId,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.

@@ -1,4 +1,4 @@
-//! Options that say what simulated X-ray images show.
+//! Command-line options for the contents of simulated X-ray images.
 
 use clap::ValueEnum;
 use portcullis_simulator as simulator;
@@ -28,12 +28,13 @@ pub enum Condition {
     TwoBoxes,
     /// Some detector rows are dead, and the scanner does not report it.
     DeadRows,
-    /// The image has 8 bits.
+    /// The image has a depth of 8 bits.
     EightBit,
 }
 
 impl Cargo {
-    /// The cargo that `--cargo` chose, or why the option has no use with these sensors.
+    /// Returns the cargo selected by `--cargo`, or the default. Fails if the option is given but `sensors` has no X-ray
+    /// scanner.
     pub(crate) fn chosen(option: Option<Self>, sensors: Sensors) -> Result<simulator::Cargo, &'static str> {
         match (option, sensors) {
             (Some(_), Sensors::Basic) => Err("--sensors basic has no X-ray scanner; omit one of the two options"),

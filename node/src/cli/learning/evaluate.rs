@@ -1,4 +1,5 @@
-//! `portcullis evaluate`: how good decisions, manifest models and radiation evidence are, with 95 % intervals.
+//! `portcullis evaluate`: measures the accuracy of decisions, manifest models and radiation evidence, with 95 %
+//! confidence intervals.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// A report as JSON, from which the text for people is made as well: both say the same.
+/// Serializes a report. The text output is rendered from this JSON, so the two formats always agree.
 fn json(report: &impl serde::Serialize) -> Result<Value, Failure> {
     serde_json::to_value(report).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
@@ -31,7 +32,7 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
         None => {
             let options = LearnOptions {
                 name: format!("learned in {}", world.name),
-                // Other containers than those that are judged.
+                // Use a different seed, so that the training and evaluation containers differ.
                 seed: args.seed.wrapping_add(1),
                 ..LearnOptions::default()
             };
@@ -39,7 +40,7 @@ pub(super) fn fusion(output: &mut Output, args: &EvaluateFusionArgs) -> Result<E
             (learned.policy, Some(learned.claims))
         }
     };
-    let progress = Progress::new("Judging");
+    let progress = Progress::new("Evaluating");
     let input = FusionInput {
         claims: claims.as_ref(),
         ..FusionInput::new(&world, &policy, args.containers, args.seed)
@@ -146,7 +147,7 @@ fn count(value: &Value) -> String {
     figure(value, |count| format!("{count:.0}"))
 }
 
-/// What policies did, a column for each.
+/// Renders a table of rates with one column per policy.
 fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
     let shares = [
         ("threats released", "missed"),
@@ -165,7 +166,7 @@ fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
     let mut rows: Vec<Vec<String>> = shares
         .into_iter()
         .map(|(name, key)| row(name, &|report| figure(&report[key], percent)))
-        // What was measured on lanes claims nothing.
+        // Drop empty rows, such as the claimed rates, which lane evaluations do not have.
         .filter(|row| row.iter().skip(1).any(|value| value != "-"))
         .collect();
     let minutes = |which: &'static str| move |report: &Value| figure(&report["lane_minutes"][which], plain);
@@ -291,7 +292,7 @@ pub(super) fn radiation(output: &mut Output, args: &EvaluateRadiationArgs) -> Re
         seed: args.seed,
         ..Settings::default()
     };
-    let progress = Progress::new("Looking");
+    let progress = Progress::new("Evaluating");
     let report = portcullis_learning::radiation::evaluate(&csv, &settings, &|done, of| progress.at(done, of));
     drop(progress);
     let report = json(&report.map_err(|error| files::failure(&args.spectra, error.to_string()))?)?;

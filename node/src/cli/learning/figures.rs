@@ -1,4 +1,4 @@
-//! Figures for people: rates with their intervals, and how far a long computation is.
+//! Display helpers for training and evaluation: number formatting and a progress bar.
 
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -8,7 +8,8 @@ use serde_json::Value;
 
 const PERCENT: &str = " %";
 
-/// A figure of a report: a number, or `{value, low, high}` with its interval; a dash where there is none.
+/// Formats a report metric, which is either a number or a `{value, low, high}` estimate with its interval. Returns a
+/// dash if the metric is absent.
 pub(super) fn figure(value: &Value, show: impl Fn(f64) -> String) -> String {
     let of = |key: &str| value.get(key).and_then(Value::as_f64).map(&show);
     match (value.as_f64(), of("value"), of("low"), of("high")) {
@@ -22,7 +23,7 @@ pub(super) fn figure(value: &Value, show: impl Fn(f64) -> String) -> String {
     }
 }
 
-/// A share of one as a percentage.
+/// Formats a fraction as a percentage.
 pub(super) fn percent(share: f64) -> String {
     let percent = share * 100.0;
     match percent.abs() < 1.0 {
@@ -31,16 +32,16 @@ pub(super) fn percent(share: f64) -> String {
     }
 }
 
-/// A number with three decimals.
+/// Formats a number with three decimal places.
 pub(super) fn plain(number: f64) -> String {
     format!("{number:.3}")
 }
 
-/// How far a computation is, as a bar on standard error if that is a terminal.
+/// A progress bar on standard error. Does nothing unless standard error is a terminal.
 pub(in crate::cli) struct Progress(Option<ProgressBar>);
 
 impl Progress {
-    /// Begins, and names the work.
+    /// Starts a progress bar with the given label.
     pub(in crate::cli) fn new(what: &str) -> Self {
         Self(std::io::stderr().is_terminal().then(|| {
             let style = ProgressStyle::with_template("{msg}  {bar:30} {percent} %")
@@ -51,7 +52,7 @@ impl Progress {
         }))
     }
 
-    /// `done` steps `of` so many are done.
+    /// Sets the progress to `done` out of `total` steps.
     pub(in crate::cli) fn at(&self, done: u64, of: u64) {
         if let Some(bar) = &self.0 {
             bar.set_length(of.max(1));

@@ -13,9 +13,9 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// The shares of smuggling on the injected route.
+/// Smuggling rates to simulate on the injected route.
 const INJECTED: [f64; 4] = [0.0, 0.15, 0.3, 0.5];
-/// The most months and the most series in a file.
+/// Limit on both the number of months and the number of series in a file.
 const SIZE_MAX: usize = 1200;
 
 /// `portcullis evaluate forecast`.
@@ -25,7 +25,7 @@ pub struct EvaluateForecastArgs {
     /// counts for each series.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["ports", "runs", "seed"])]
     pub monthly: Option<PathBuf>,
-    /// How many of the file's last months are forecast, each one month ahead.
+    /// Number of months at the end of the file to forecast, each one month ahead.
     #[arg(long, default_value_t = 36, requires = "monthly", value_parser = clap::value_parser!(u16).range(1..=120))]
     pub months: u16,
     /// Simulated ports with vessel calls, each forecast for four weeks.
@@ -122,7 +122,7 @@ fn table(rows: &[(String, Accuracy)], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// The names of the series, and their counts in the order of the months.
+/// Parses a table of monthly counts. Returns the series names and each series' counts in chronological order.
 fn read(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
     let mut table = Table::read(bytes, &["month"]).map_err(|error| error.to_string())?;
     let month = table.column("month").unwrap_or_default();
@@ -149,7 +149,7 @@ fn read(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
         });
         let counts = counts.collect::<Result<Vec<f64>, String>>()?;
         if months.insert(number, counts).is_some() {
-            return Err(wrong(month, "is there twice"));
+            return Err(wrong(month, "appears twice"));
         }
     }
     let mut pairs = months.keys().zip(months.keys().skip(1));
@@ -160,7 +160,7 @@ fn read(bytes: &[u8]) -> Result<(Vec<String>, Vec<Vec<f64>>), String> {
     Ok((names, series.collect()))
 }
 
-/// Months since the year 0, from a month or the date of its first day, with the year first or last.
+/// Parses a month, or the date of its first day, into months since year 0. The year may come first or last.
 fn month_number(text: &str) -> Option<u32> {
     let parts = text.split(['-', '/', '.']).map(|part| part.parse::<u32>().ok());
     let (year, month) = match parts.collect::<Option<Vec<_>>>()?[..] {
@@ -204,7 +204,7 @@ mod tests {
             return portcullis_test_support::Missing::OutsideData.skip(FILE);
         };
         let accuracy = by_month(&read(&bytes).unwrap().1, 36).unwrap();
-        // The figure of the data's own description.
+        // The expected value comes from the data set's description.
         assert!((accuracy.naive_wape() - 0.0465).abs() < 0.0001, "{accuracy:?}");
         assert!(accuracy.wape() < accuracy.naive_wape(), "{accuracy:?}");
         assert!(accuracy.forecasts == 360 && accuracy.coverage() > 0.9, "{accuracy:?}");

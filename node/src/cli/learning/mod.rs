@@ -1,4 +1,4 @@
-//! Commands that learn from labelled data and say how good what was learned is.
+//! Commands that train policies and models on labelled data, and evaluate them.
 
 mod cargo;
 mod evaluate;
@@ -125,7 +125,7 @@ pub struct EvaluateLanesArgs {
     /// Random seed.
     #[arg(long, default_value_t = 7)]
     pub seed: u64,
-    /// Policy file (TOML); by default the built-in policy for these detectors.
+    /// Policy file (TOML); by default the shipped all-detectors policy, or the initial policy with --sensors basic.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
     /// Trained model that the policy refers to, unless it is built in. Repeatable.
@@ -156,7 +156,7 @@ pub enum Sensors {
 }
 
 impl Sensors {
-    /// What the simulator calls it.
+    /// Returns the simulator's equivalent of this detector set.
     pub(crate) fn outfit(self) -> Outfit {
         match self {
             Self::All => Outfit::Full,
@@ -234,8 +234,8 @@ pub struct PolicyLearnArgs {
     /// Train on simulated lanes with every detector.
     #[arg(long, conflicts_with_all = ["world", "outcomes"])]
     pub lanes: bool,
-    /// Base policy (TOML) for the parts that are not trained: findings, ages, passes, required evidence, and families
-    /// with too few outcomes. By default the built-in initial policy.
+    /// Base policy (TOML) for the parts that are not trained: findings, ages, passes, required evidence, and threats
+    /// with too few outcomes. By default the initial policy.
     #[arg(long, value_name = "FILE")]
     pub base: Option<PathBuf>,
     /// Manifest model for a threat family, with --lanes. Repeatable.

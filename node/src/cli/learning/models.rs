@@ -1,4 +1,5 @@
-//! The models that a policy names: in files, beside the policy's own file, built in, or in a cluster.
+//! Locates the models that a policy references: in given files, next to the policy file, built into the binary, or in a
+//! cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -17,19 +18,20 @@ use crate::failure::{Exit, Failure};
 use crate::layout::short;
 use crate::output::remark;
 
-/// The directory beside a policy file that holds its models.
+/// Name of the model directory next to a policy file.
 pub(in crate::cli) const MODELS: &str = "models";
 
-/// Models by their digests.
+/// The available models, keyed by digest.
 #[derive(Debug, Default)]
 pub(in crate::cli) struct Shelf(Vec<(Digest, LearnedModel)>);
 
 impl Shelf {
-    /// Those in these files, those in `*.model` files beside a policy file or in `models` there, and the built-in ones.
+    /// Loads the models in `files`, any `*.model` files in the policy file's directory or its `models` subdirectory,
+    /// and the built-in models.
     pub(in crate::cli) fn of(files: &[PathBuf], policy_file: Option<&Path>) -> Result<Self, Failure> {
         let given: Vec<LearnedModel> = files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
         let mut shipped = Vec::from_iter(shipped_models().into_iter().flat_map(LearnedModel::read));
-        // Policy files of 0.3.0 name the image model as it was before it searched 8-bit exports.
+        // Policy files from 0.3.0 reference the image model by the digest it had before it supported 8-bit exports.
         let former = shipped.iter().find_map(|model| match model {
             LearnedModel::Image(model) => Some(ImageModel::clone(model).without_exports()),
             LearnedModel::Manifest(_) => None,
@@ -42,7 +44,7 @@ impl Shelf {
         Ok(Self(all.map(|model| (model.digest(), model)).collect()))
     }
 
-    /// Those that a policy of the cluster names.
+    /// Downloads the models that `policy` references from the cluster, and verifies their digests.
     pub(in crate::cli) async fn of_cluster(cluster: &Cluster, policy: &Policy) -> Result<Self, Failure> {
         let mut shelf = Self::default();
         for (_, digest) in named(policy) {
@@ -65,7 +67,7 @@ impl Shelf {
         found.map(|(_, model)| model.clone())
     }
 
-    /// All that the policy names.
+    /// Returns all models that `policy` references. Fails if any is missing.
     pub(in crate::cli) fn models_of(&self, policy: &Policy) -> Result<LearnedModels, Failure> {
         if let Some((what, model)) = named(policy).find(|(_, model)| self.find(model).is_none()) {
             let why =
@@ -77,14 +79,15 @@ impl Shelf {
     }
 }
 
-/// Each model of a policy, with what it scores.
+/// Yields each model that `policy` references, as a description of its input and its digest.
 fn named(policy: &Policy) -> impl Iterator<Item = (String, Digest)> {
     let of_manifests = policy.manifest_models.iter();
     let of_manifests = of_manifests.map(|one| (format!("manifests for {}", one.family), one.model));
     of_manifests.chain(policy.image_model.map(|model| ("X-ray images".to_owned(), model)))
 }
 
-/// Files that are no models are passed over: a policy that needs one is refused later.
+/// Loads the models next to `policy_file`. Invalid files are skipped here; a policy that needs such a file is rejected
+/// later.
 fn beside(policy_file: &Path) -> impl Iterator<Item = LearnedModel> + use<> {
     let directory = policy_file.parent().filter(|parent| !parent.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
@@ -101,8 +104,8 @@ fn beside(policy_file: &Path) -> impl Iterator<Item = LearnedModel> + use<> {
     files.filter(may_be_model).flat_map(|file| read(&file))
 }
 
-/// Adds the models that a policy names and the cluster lacks, as far as they are beside its file or built in. The cluster
-/// refuses a policy whose models it still lacks.
+/// Uploads the models that `policy` references and the cluster lacks, if they are next to the policy file or built in.
+/// The cluster rejects the policy if any are still missing.
 pub(in crate::cli) async fn upload_models(
     cluster: &Cluster,
     policy: &Policy,
@@ -117,7 +120,7 @@ pub(in crate::cli) async fn upload_models(
     };
     let known = cluster.ask(&request).await?.models;
     let shelf = Shelf::of(&[], Some(policy_file))?;
-    // The request id of the command line is that of the write that follows.
+    // The user's `--request-id` is reserved for the policy write that follows.
     let options = RequestOptions {
         request_id: None,
         ..options.clone()

@@ -1,4 +1,4 @@
-//! `portcullis evaluate nqr`: the smallest masses that the NQR check finds in simulated packages.
+//! `portcullis evaluate nqr`: measures the smallest masses that the NQR check detects in simulated packages.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! `portcullis policy learn`: learning a policy and saying what it is worth.
+//! `portcullis policy learn`: trains a policy and reports its error rates.
 
 use std::path::{Path, PathBuf};
 
@@ -22,18 +22,18 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::Output;
 
-/// Containers that a policy is learned from, unless the command says otherwise.
+/// Default number of training containers with `--world`.
 const WORLD_CONTAINERS: u64 = 200_000;
 const LANE_CONTAINERS: u64 = 4_000;
 
-/// The policy that files are judged by.
+/// Options that select the policy for offline commands.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PolicyArgs {
-    /// Policy file (TOML); by default the built-in policy, which the demo uses.
+    /// Policy file (TOML); by default the shipped all-detectors policy, which the demo uses.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
-    /// Trained model that the policy refers to, unless it is built in, beside the policy file, or in models/ there.
-    /// Repeatable.
+    /// Trained model that the policy refers to. Not needed if it is built in, or in the policy file's directory or its
+    /// models/ subdirectory. Repeatable.
     #[arg(long = "model", value_name = "FILE", requires = "policy")]
     pub models: Vec<PathBuf>,
 }
@@ -52,29 +52,29 @@ pub(in crate::cli) fn read(file: &Path) -> Result<Policy, Failure> {
     policy_from_toml(&files::read_text(file)?).map_err(|error| files::failure(file, error.to_string()))
 }
 
-/// The policy that ships for lanes with these detectors.
+/// Returns the default policy for `sensors`: the shipped all-detectors policy, or the initial policy for basic sensors.
 pub(in crate::cli) fn shipped(sensors: Sensors) -> Result<Policy, Failure> {
     match sensors {
         Sensors::All => {
-            all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the built-in policy: {error}")))
+            all_detectors_policy().map_err(|error| Failure::new(Exit::Error, format!("the shipped policy: {error}")))
         }
         Sensors::Basic => Ok(Policy::first()),
     }
 }
 
-/// Reads a world.
+/// Reads a scenario file.
 pub(super) fn world(file: &Path) -> Result<World, Failure> {
     World::load(file).map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
-/// Learns a policy in a world.
+/// Trains a policy on containers sampled from a scenario.
 pub(super) fn learned(world: &World, containers: u64, options: &LearnOptions) -> Result<Learned, Failure> {
-    let progress = Progress::new("Learning");
+    let progress = Progress::new("Training");
     learn_in(world, containers, options, &|done, of| progress.at(done, of))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
-/// Labelled containers of simulated lanes.
+/// Generates labelled containers by simulating lanes.
 pub(super) fn lane_containers(
     outfit: Outfit,
     scenario: Scenario,
@@ -85,10 +85,9 @@ pub(super) fn lane_containers(
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))
 }
 
-/// A policy that was learned.
 struct LearnedPolicy {
     learned: Learned,
-    /// Of a file of outcomes: what it holds, and the families that keep the rules of the base policy.
+    /// Set when trained on an outcomes file: a summary of the file, and the families that keep the base policy's rules.
     outcomes: Option<(OutcomesSummary, Vec<&'static str>)>,
 }
 
@@ -138,7 +137,7 @@ fn learn_lanes(args: &PolicyLearnArgs, base: Option<Policy>, options: LearnOptio
     };
     let scenario = Drawing::new(count, args.seed).with_cargo(args.cargo.unwrap_or_default().into());
     let samples = lane_containers(Outfit::Full, scenario, &models)?;
-    let progress = Progress::new("Learning");
+    let progress = Progress::new("Training");
     let learned = portcullis_learning::policy::learn(&samples, &options, &|done, of| progress.at(done, of))
         .map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     Ok(LearnedPolicy {
@@ -163,7 +162,7 @@ fn learn_outcomes(
         name: if name.is_empty() { options.name.clone() } else { name },
         ..options.clone()
     };
-    let progress = Progress::new("Learning");
+    let progress = Progress::new("Training");
     let found = outcomes
         .learn(base, &options, &|done, of| progress.at(done, of))
         .map_err(refused)?;
@@ -178,7 +177,7 @@ fn refused(error: OutcomesError) -> Failure {
     Failure::new(Exit::Error, format!("{error}{}", why.unwrap_or_default()))
 }
 
-/// What a file of outcomes holds, for people.
+/// Renders the summary of an outcomes file.
 fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
     let threats: Vec<String> = summary
         .threats
@@ -193,7 +192,7 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
         (
             "compliant",
             format!(
-                "{}, as good as {:.0} equally likely ones",
+                "{}, effective sample size {:.0}",
                 summary.innocent, summary.innocent_effective
             ),
         ),
@@ -203,7 +202,7 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
     ])
 }
 
-/// Learns a policy and writes it: the policy to its file, what is known about it to standard output.
+/// Trains a policy. With `--to`, writes the policy to that file and prints a report. Otherwise prints the policy.
 pub(in crate::cli) fn learn(output: &mut Output, args: &PolicyLearnArgs) -> Result<Exit, Failure> {
     let LearnedPolicy { learned, outcomes } = learn_from(args)?;
     let text = policy_to_toml(&learned.policy).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;

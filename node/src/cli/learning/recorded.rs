@@ -1,4 +1,4 @@
-//! `portcullis evaluate recorded`: a policy measured on recorded files with labels.
+//! `portcullis evaluate recorded`: evaluates a policy on labelled recordings.
 
 use std::path::{Path, PathBuf};
 
@@ -24,10 +24,10 @@ pub struct EvaluateRecordedArgs {
     /// Score only rows with this detector name in the `set` column. Repeatable.
     #[arg(long = "set", value_name = "NAME")]
     pub sets: Vec<String>,
-    /// The policy to judge by.
+    /// The policy to evaluate.
     #[command(flatten)]
     pub policy: PolicyArgs,
-    /// Where its external algorithms run.
+    /// Model server for the policy's external algorithms.
     #[command(flatten)]
     pub server: ModelServerArgs,
 }
@@ -151,7 +151,7 @@ fn measures(group: &Group) -> Vec<(String, Rate)> {
     let of_honest = of_honest
         .into_iter()
         .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(HONEST)?)));
-    // These two are shown together.
+    // Natural and medical sources are shown as one combined class, so skip their separate rates.
     let shown = group
         .held
         .iter()

@@ -1,4 +1,4 @@
-//! `portcullis evaluate reports`: the KPI and fairness reports on simulated months whose truth is known.
+//! `portcullis evaluate reports`: evaluates the KPI and fairness reports on simulated months with known ground truth.
 
 use clap::Args;
 use portcullis_console::report_json;

@@ -1,4 +1,5 @@
-//! `portcullis risk train`: a model that rates manifests, learned from declarations with outcomes; and models as files.
+//! `portcullis risk train`, `train-images` and `train-exports`: train manifest and image models. Also loads model
+//! files.
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -84,7 +85,7 @@ pub struct ImagesTrainArgs {
 /// `portcullis risk train-exports`.
 #[derive(Debug, Clone, Args)]
 pub struct ExportsTrainArgs {
-    /// A model of `risk train-images`, which keeps weighing raw images.
+    /// Model from `risk train-images` to extend. It is still used to score raw images.
     #[arg(long, value_name = "FILE")]
     base: PathBuf,
     /// Number of simulated scans. Each takes about half a second of CPU time and 150 KB of memory.
@@ -108,7 +109,6 @@ pub enum Fields {
     Manifest,
 }
 
-/// A family by its name.
 pub(super) fn family(word: &str) -> Result<ThreatFamily, String> {
     let found = ThreatFamily::ALL.into_iter().find(|family| family.as_str() == word);
     found.ok_or_else(|| {
@@ -117,7 +117,7 @@ pub(super) fn family(word: &str) -> Result<ThreatFamily, String> {
     })
 }
 
-/// An ISO 4217 code, in capitals.
+/// Parses an ISO 4217 currency code and converts it to upper case.
 fn currency(code: &str) -> Result<String, String> {
     match code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_alphabetic()) {
         true => Ok(code.to_ascii_uppercase()),
@@ -125,7 +125,7 @@ fn currency(code: &str) -> Result<String, String> {
     }
 }
 
-/// `FAMILY=FILE`.
+/// Parses `FAMILY=FILE`.
 pub(super) fn family_and_file(text: &str) -> Result<(ThreatFamily, PathBuf), String> {
     let (word, file) = text
         .split_once('=')
@@ -143,7 +143,7 @@ pub(in crate::cli) fn read(file: &Path) -> Result<LearnedModel, Failure> {
     LearnedModel::read(&files::read(file)?).map_err(|error| files::failure(file, error.to_string()))
 }
 
-/// Models given for manifests of a family and for images: to weigh with, and in the policy that names them.
+/// Loads the given manifest and image models, and replaces the model references in `policy` with their digests.
 pub(super) fn models_for(
     policy: &mut Policy,
     manifests: &[(ThreatFamily, PathBuf)],
@@ -180,11 +180,11 @@ pub(super) fn models_for(
     Ok(models)
 }
 
-/// Learns a model that weighs images, and writes it.
+/// Trains an X-ray image model and writes it to `--to`.
 pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) -> Result<Exit, Failure> {
     let failed = |error: String| Failure::new(Exit::Error, error);
     let blocks = u32::try_from(u64::from(args.containers) * u64::from(args.blocks) / 100).unwrap_or(args.containers);
-    // Another seed for the blocks, so that no container is in the set twice.
+    // Use a different seed for block cargo, so that no container appears twice.
     let scenarios = [
         Drawing::new(args.containers - blocks, args.seed).with_cargo(Cargo::Realistic),
         Drawing::new(blocks, !args.seed).with_cargo(Cargo::Blocks),
@@ -218,11 +218,11 @@ pub(in crate::cli) fn train_images(output: &mut Output, args: &ImagesTrainArgs) 
     Ok(Exit::Ok)
 }
 
-/// Writes the model, and returns it.
+/// Extends an image model to score 8-bit exports, writes it to `--to`, and returns it.
 pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageModel, Failure> {
     let unfit = |why: &str| {
         Failure::usage("--base", format!("{} cannot be extended: {why}", args.base.display()))
-            .next("specify a model of portcullis risk train-images")
+            .next("specify a model from portcullis risk train-images")
     };
     let base = match read(&args.base)? {
         LearnedModel::Image(base) if base.site().is_none() => base,
@@ -240,7 +240,8 @@ pub(in crate::cli) fn train_exports(args: &ExportsTrainArgs) -> Result<ImageMode
     Ok(model)
 }
 
-/// The cluster's examined containers, with prices converted at the active policy's exchange rates.
+/// Builds a training set from the cluster's examined containers, converting prices at the active policy's exchange
+/// rates.
 async fn of_cluster(cluster: &Cluster, args: &RiskTrainArgs) -> Result<TrainingSet, Failure> {
     let active = cluster.ask(&v1::GetPolicyRequest::default()).await?.policy;
     let policy = decode_policy(active.unwrap_or_default()).map_err(|invalid| {
@@ -318,7 +319,7 @@ fn untrainable(error: &TrainError, args: &RiskTrainArgs, declared: &[Record]) ->
     }
 }
 
-/// Fits a model and writes it.
+/// Trains a manifest model and writes it to `--to`.
 pub(in crate::cli) async fn train(
     global: &GlobalOptions,
     output: &mut Output,

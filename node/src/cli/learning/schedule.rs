@@ -1,4 +1,4 @@
-//! `portcullis evaluate schedule`: how long containers wait, by the cluster's planner and by simple ways to send them.
+//! `portcullis evaluate schedule`: compares waiting times under the cluster's planner with simpler dispatch rules.
 
 use portcullis_learning::schedule::{LaneModel, ScheduleReport, Traffic, read, schedule};
 
@@ -9,7 +9,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// Most containers that a run may have: more take hours.
+/// Maximum number of containers per run. Larger runs take hours.
 const CONTAINERS_MAX: f64 = 1_000_000.0;
 
 pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Result<Exit, Failure> {
@@ -34,7 +34,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateScheduleArgs) -> Resu
             seeds.map(|seed| (seed, traffic.arrivals(seed))).collect()
         }
     };
-    let progress = Progress::new("Sending");
+    let progress = Progress::new("Simulating");
     progress.at(0, 1);
     let report = schedule(&runs, &LaneModel::mixed(args.lanes as usize));
     drop(progress);

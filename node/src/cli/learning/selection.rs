@@ -1,4 +1,4 @@
-//! `portcullis evaluate selection`: what a scan budget finds in past declarations.
+//! `portcullis evaluate selection`: replays past declarations to measure how much fraud a scan budget would find.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -90,7 +90,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Res
     let report = portcullis_learning::selection::evaluate(&declarations, &settings, &|done, of| progress.at(done, of));
     drop(progress);
     let report = report.map_err(|error| match error {
-        // The parsers have checked the other settings.
+        // The argument parsers have already validated every setting except the budget.
         SelectionError::Setting(why) => Failure::usage("--budget", why),
         _ => Failure::new(Exit::Error, error.to_string()).field("--initial-days"),
     })?;
@@ -98,7 +98,8 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateSelectionArgs) -> Res
     Ok(Exit::Ok)
 }
 
-/// The declarations of all files. One that is in two files would be replayed with its outcome known.
+/// Reads the declarations of all files. Rejects a declaration that appears in two files, because it would be replayed
+/// with its outcome already known.
 fn merged(paths: &[PathBuf]) -> Result<Vec<Record>, Failure> {
     let mut all = Vec::new();
     let mut file_of = BTreeMap::new();
@@ -156,7 +157,7 @@ fn interval(estimate: Estimate) -> String {
     figure(&json!(estimate), percent)
 }
 
-/// A row for each budget and strategy.
+/// Builds one row per budget and strategy.
 fn by_strategy(
     budgets: &[BudgetReport],
     scenario: fn(&BudgetReport) -> &Scenario,

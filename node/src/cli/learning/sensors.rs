@@ -1,4 +1,4 @@
-//! `portcullis evaluate sensors`: what each sensor adds to the detection of narcotics on simulated lanes.
+//! `portcullis evaluate sensors`: measures each sensor's contribution to narcotics detection on simulated lanes.
 
 use std::path::PathBuf;
 
@@ -24,7 +24,7 @@ pub struct EvaluateSensorsArgs {
     /// Random seeds, separated by commas.
     #[arg(long, value_delimiter = ',', default_value = "101,102,103")]
     pub seeds: Vec<u64>,
-    /// Policy file (TOML); by default the built-in policy for all detectors.
+    /// Policy file (TOML); by default the shipped all-detectors policy.
     #[arg(long, value_name = "FILE")]
     pub policy: Option<PathBuf>,
     /// Trained model that the policy refers to, unless it is built in. Repeatable.

@@ -1,14 +1,13 @@
-//! The result of an NQR check in words and as JSON.
+//! Formats the result of an NQR check as text and as JSON.
 
 use portcullis_detectors::nqr::{Check, Detection, SubstanceResult};
 use portcullis_domain::casework::NOTE_BYTES_MAX;
 use portcullis_domain::visit::NqrStatus;
 use serde_json::{Value, json};
 
-/// So many substances are named in the headline.
 const NAMED_MAX: usize = 8;
 
-/// The threats that were found.
+/// Lists the threat substances that were detected.
 fn alarms(check: &Check) -> String {
     let alarms = check.alarms().take(NAMED_MAX);
     let alarms: Vec<String> = alarms.map(|one| format!("{} ({})", one.name, family(one))).collect();
@@ -26,7 +25,8 @@ pub(super) fn headline(check: &Check, package: &str) -> String {
     format!("NQR check of {package}: {result}.")
 }
 
-/// One line for each substance that was found or is a threat, found ones first, and for what limited the view.
+/// Returns one line per detected or threat substance (detected ones first), followed by the findings that limited the
+/// measurement.
 pub(super) fn details(check: &Check) -> Vec<String> {
     let is_found = |one: &SubstanceResult| matches!(one.detection, Detection::Found { .. });
     let told = check
@@ -52,7 +52,7 @@ pub(super) fn details(check: &Check) -> Vec<String> {
     lines.chain(findings).collect()
 }
 
-/// The text for the case. `source` says what the result was computed from.
+/// Builds the case note, truncating the details to fit. `provenance` identifies the inputs of the result.
 pub(super) fn note(check: &Check, headline: &str, source: &str) -> String {
     const SHORTENED: &str = "\n(shortened; the command printed the whole result)";
     let mut note = headline.to_owned();
@@ -93,7 +93,7 @@ fn family(substance: &SubstanceResult) -> &'static str {
     substance.family.map_or("benign", |family| family.as_str())
 }
 
-/// Rounded up, since it is a limit.
+/// Formats a detection limit, rounding up so as not to overstate the sensitivity.
 fn mass(kg: f64) -> String {
     match kg < 1.0 {
         true => format!("{:.0} g", (kg * 100.0).ceil() * 10.0),
