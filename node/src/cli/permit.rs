@@ -1,4 +1,4 @@
-//! `portcullis permit`.
+//! `portcullis permit`: manages standing permits to move containers between terminals.
 
 use clap::Subcommand;
 use portcullis_proto::v1;
@@ -13,10 +13,11 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// `portcullis permit`.
+/// Subcommands of `portcullis permit`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PermitCommand {
-    /// Let transhipments and exports that no officer has to see move from one terminal to another. This is not a release.
+    /// Allow transhipments and exports that need no officer's review to move between two terminals. This is not a
+    /// release.
     #[command(after_help = "\
 Example:
   portcullis permit add --from T1 --to T2 --within 4h --reason \"feeder connection\"")]
@@ -24,13 +25,13 @@ Example:
         /// Terminal of origin.
         #[arg(long, value_name = "TERMINAL")]
         from: String,
-        /// Terminal that has to report each arrival.
+        /// Destination terminal, which must report each arrival.
         #[arg(long, value_name = "TERMINAL")]
         to: String,
         /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
         #[arg(long, value_name = "TIME", value_parser = transit_time)]
         within: u64,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -42,7 +43,7 @@ Example:
 Example:
   portcullis permit ls")]
     Ls,
-    /// Cancel a standing permit. Containers on their way keep their own permits.
+    /// Cancel a standing permit. Containers in transit keep their own permits.
     #[command(after_help = "\
 Example:
   portcullis permit cancel --from T1 --to T2 --reason \"service ended\"")]
@@ -50,10 +51,10 @@ Example:
         /// Terminal of origin.
         #[arg(long, value_name = "TERMINAL")]
         from: String,
-        /// Terminal that has to report each arrival.
+        /// Destination terminal, which must report each arrival.
         #[arg(long, value_name = "TERMINAL")]
         to: String,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.

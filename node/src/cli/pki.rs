@@ -1,4 +1,4 @@
-//! `portcullis pki`: certificates for ports without an authority of their own. Asks no node.
+//! `portcullis pki`: manages certificates for ports without their own certificate authority (CA). Works offline.
 
 mod cluster;
 mod list;
@@ -20,7 +20,7 @@ use crate::installation::shared_config_beside;
 use crate::invitation::{Invitation, listen_at};
 use crate::output::Output;
 
-/// Certificates for ports without an authority of their own.
+/// Manage certificates for ports without their own CA.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PkiCommand {
     /// Create a certificate authority (CA). Do not store its directory on the nodes.
@@ -163,7 +163,7 @@ Example:
     },
 }
 
-/// What a certificate is for.
+/// The kind of certificate holder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
     /// A node, by its ID.

@@ -1,4 +1,4 @@
-//! `portcullis privacy`.
+//! `portcullis privacy`: searches, exports and erases personal data, and manages its retention.
 
 mod documents;
 mod text;
@@ -45,32 +45,32 @@ Example:
     Search {
         /// A part of a name. Case, accents, spaces and punctuation are ignored.
         text: String,
-        /// The most traders to show.
+        /// Maximum number of traders to show.
         #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=100))]
         limit: u32,
-        /// The most visits to show for each trader, newest first.
+        /// Maximum number of visits to show for each trader, newest first.
         #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=200))]
         visits: u32,
     },
-    /// List every record about one trader: what `privacy erase` covers. Recorded in the access log.
+    /// List all of a trader's records, as covered by `privacy erase`. Recorded in the access log.
     #[command(after_help = "\
 Example:
   portcullis privacy export \"Nordlicht Handel GmbH\" -o json")]
     Export {
-        /// The whole name, as `privacy search` shows it.
+        /// Full name, as shown by `privacy search`.
         name: String,
     },
     /// Erase one trader's names, hits, notes, photos and original documents from every node. This cannot be undone.
     ///
-    /// The records of open and seized inspections are spared, and the exit code is then 6. Run it again to see whether the
-    /// remaining nodes have confirmed.
+    /// Records of open and seized inspections are skipped, and the exit code is then 6. Run the command again to check
+    /// whether the remaining nodes have confirmed the erasure.
     #[command(after_help = "\
 Example:
   portcullis privacy erase \"Nordlicht Handel GmbH\" --reason \"request 2026-114\"")]
     Erase {
-        /// The whole name, as `privacy search` shows it.
+        /// Full name, as shown by `privacy search`.
         name: String,
-        /// Reason, kept in the log without the name.
+        /// Reason, recorded in the log without the name.
         #[arg(long)]
         reason: String,
         /// Also erase the records of open and seized inspections. It does not override a legal hold.
@@ -90,7 +90,7 @@ Example:
         /// Lift the legal hold.
         #[arg(long)]
         lift: bool,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -106,10 +106,10 @@ Example:
         /// Days to keep personal data after an inspection is closed.
         #[arg(long, group = "periods", requires = "reason", value_parser = days())]
         days: Option<u32>,
-        /// Days to keep it if something was found or seized; at least --days.
+        /// Days to keep personal data if something was found or seized; at least --days.
         #[arg(long, value_name = "DAYS", group = "periods", requires = "reason", value_parser = days())]
         found_days: Option<u32>,
-        /// Reason for a change, kept in the log.
+        /// Reason for a change, recorded in the log.
         #[arg(long, requires = "periods")]
         reason: Option<String>,
         /// Request options.
@@ -225,7 +225,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
             reason,
             options,
         } => {
-            // A change keeps the other period, so it needs the newest value.
+            // An update writes back any period that was not specified, so it must read the latest value.
             let consistency = if reason.is_some() {
                 v1::Consistency::Quorum
             } else {
@@ -261,7 +261,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
     Ok(Exit::Ok)
 }
 
-/// The number of an inspection that is named by its number or its container.
+/// Resolves an inspection number or container ID to an inspection number.
 async fn number(cluster: &Cluster, text: &str) -> Result<u64, Failure> {
     match inspection::target(text, false)? {
         Target::Inspection(number) => Ok(number),

@@ -21,20 +21,20 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::ownership::Owner;
 
-/// A node that is silent for this long counts as lost.
+/// A node that does not respond within this time is considered lost.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the promoted node may take to become ready, unless `--timeout` is longer.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// `portcullis cluster promote`.
+/// Arguments of `portcullis cluster promote`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PromoteArgs {
     /// Configuration file of the standby.
     #[arg(short, long, value_name = "FILE")]
     config: PathBuf,
-    /// Promote even if the standby is still copying data, or other nodes respond. Those stop, and writes that only they
-    /// have are lost.
+    /// Promote even if the standby is still copying data or other nodes respond. Those nodes stop, and writes stored
+    /// only on them are lost.
     #[arg(long)]
     force: bool,
 }
@@ -48,7 +48,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
     }
     let config = this_node::load(&args.config)?;
     let (address, data_dir) = (this_node::address(&config), &config.node.data_dir);
-    // A running standby knows the members, so a refusal need not interrupt it.
+    // If the standby is running, get the members from its status, so that a failed check does not interrupt it.
     let running = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
         .await
         .ok();
@@ -127,7 +127,8 @@ fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
     steps
 }
 
-/// Checks a running node by its own status. Returns what it is known to lack, if `force` overrides that.
+/// Checks that a running node can be promoted, based on its own status. If `force` overrides incomplete replication,
+/// returns a description of the missing data.
 async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Option<String>, Failure> {
     let me = status.answering_node;
     let Some(lag) = status
@@ -149,7 +150,7 @@ async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Op
     }
 }
 
-/// Refuses while a member at one of these addresses is alive.
+/// Fails if a member at any of these addresses is alive, unless `force` is set.
 async fn check_lost(addresses: Vec<String>, force: bool) -> Result<(), Failure> {
     if force {
         return Ok(());
@@ -170,7 +171,8 @@ async fn check_lost(addresses: Vec<String>, force: bool) -> Result<(), Failure> 
         .next("to promote the standby anyway, stop those nodes or add --force"))
 }
 
-/// A node that rejects our certificate is alive. Another standby counts only if it still reaches a quorum.
+/// Returns whether a probe shows a live member. A node that rejects our certificate counts as alive; another standby
+/// counts only if it can still reach a quorum.
 fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
     match response {
         Ok(status) => status.has_quorum || status.node.as_ref().is_none_or(|node| node.standby.is_none()),

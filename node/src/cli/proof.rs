@@ -1,7 +1,8 @@
-//! `portcullis log proof` and `log verify`: proofs about the decision log, and their offline check.
+//! `portcullis log proof` and `log verify`: creates decision log proofs and verifies them offline.
 //!
-//! A plain proof is a text that a shell can check as well: `leaf` with the entry's bytes, then `L` or `R` with each hash beside the way
-//! up, then `root`. It has no signature. A receipt has a signed checkpoint instead of the root.
+//! A plain proof is unsigned text that a shell script can also verify: a `leaf` line with the entry's bytes, an `L` or
+//! `R` line for each sibling hash on the Merkle path, and a `root` line. A receipt has a signed checkpoint instead of
+//! the root.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +24,7 @@ use crate::failure::{Exit, Failure, plain};
 use crate::output::{Output, remark};
 use crate::time;
 
-/// `portcullis log proof`.
+/// Arguments of `portcullis log proof`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ProofArgs {
     /// Position in the log, counted from 0.
@@ -34,12 +35,12 @@ pub struct ProofArgs {
     /// Print a receipt with this checkpoint.
     #[arg(long, value_name = "FILE", conflicts_with = "size")]
     checkpoint: Option<PathBuf>,
-    /// Prove it in the log as it was with this many entries, for a root that you kept.
+    /// Prove inclusion at this earlier log size, to match a root that you saved.
     #[arg(long, value_name = "N")]
     size: Option<u64>,
 }
 
-/// `portcullis log verify`.
+/// Arguments of `portcullis log verify`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct VerifyArgs {
     /// A proof, receipt, consistency proof or checkpoint.
@@ -52,7 +53,7 @@ pub struct VerifyArgs {
     /// Output of `log key --chain`, if the key was replaced since you got it.
     #[arg(long, value_name = "FILE", requires = "key")]
     key_chain: Option<PathBuf>,
-    /// For a consistency proof: the earlier checkpoint that you kept.
+    /// For a consistency proof: the earlier checkpoint that you saved.
     #[arg(long, value_name = "FILE")]
     since: Option<PathBuf>,
 }
@@ -100,7 +101,7 @@ pub(super) async fn print(cluster: &Cluster, output: &mut Output, args: &ProofAr
     Ok(Exit::Ok)
 }
 
-/// A proof as its file has it.
+/// A parsed plain (unsigned) inclusion proof.
 struct Proof {
     leaf: Vec<u8>,
     path: Vec<(bool, Digest)>,
@@ -135,13 +136,13 @@ impl Proof {
     }
 }
 
-/// What a file shows, if its root is the port's.
+/// The statement that a proof file makes. It holds only if `root` is an authentic root of the port's log.
 struct Claim {
     root: Digest,
     checkpoint: Option<SignedCheckpoint>,
-    /// An included entry, with its position if the proof binds that.
+    /// The bytes of the included entry, with its index if the proof authenticates the index.
     entry: Option<(Option<u64>, Vec<u8>)>,
-    /// The size of an earlier log that this one extends.
+    /// For a consistency proof, the size of the earlier log.
     extends: Option<u64>,
 }
 
@@ -217,7 +218,7 @@ pub(super) fn verify(output: &mut Output, args: &VerifyArgs) -> Result<Exit, Fai
     let (file, keys) = (&*args.file, args.trust.load()?);
     let mut claim = Claim::of(args)?;
     if args.root.is_some() && keys.is_none() {
-        // A root vouches for entries, but not for the origin, size and position that a file puts next to it.
+        // A root authenticates the entry, but not the origin, size or index stated in the file.
         let (_, leaf) = claim.entry.ok_or_else(|| {
             Failure::usage(
                 "--root",

@@ -1,4 +1,5 @@
-//! `portcullis inspection readings`: what the devices measured, as files; and how well the readings of the port are kept.
+//! `portcullis inspection readings`: saves raw device readings to files. Also reports the replication status of
+//! readings for other commands.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -28,21 +29,22 @@ use crate::failure::{CallKind, Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
 
-/// A node that has looked through all but so many entries is up to date: it does so twice a second.
+/// A node's replica check counts as up to date if it trails the log by at most this many entries. Nodes run the check
+/// twice a second.
 const LAG: u64 = 2_048;
-/// How long a command waits for copies to be made, and how often it looks.
+/// Maximum time that a command waits for missing replicas to be created.
 const SETTLES_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// How a node returns readings that it derives from an original file.
+/// The form in which a node returns readings that are derived from an original scanner file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
     Readings,
-    /// As their recipe, for a backup that also holds the original.
+    /// Only the stored recipe for deriving the readings. Used by backups, which also contain the original file.
     Stored,
 }
 
-/// What one device measured in one pass.
+/// Summary of the readings saved for one device and pass.
 struct Saved {
     device: String,
     pass: u32,
@@ -52,8 +54,8 @@ struct Saved {
     file: String,
 }
 
-/// Writes the readings of an inspection into a folder: for each device and pass the bytes whose SHA-256 stands in the decision
-/// log, and beside them the same as one JSON object a line.
+/// Saves an inspection's readings in the directory `to`. Each device and pass gets a `.readings` file with the exact
+/// bytes whose SHA-256 is in the decision log, and a `.jsonl` file with the same data as JSON Lines.
 pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target, to: &Path) -> Result<Exit, Failure> {
     let request = v1::GetInspectionRequest {
         target: Some(target),
@@ -76,7 +78,8 @@ pub(super) async fn save(cluster: &Cluster, output: &mut Output, target: Target,
         let Ok(digest) = <[u8; 32]>::try_from(&evidence.digest[..]).map(Digest) else {
             continue;
         };
-        // Requested by source, the read is logged under its inspection. A source names only a device's last evidence of a pass.
+        // Prefer a request by source, which is logged under the inspection. A source identifies only a device's last
+        // evidence in a pass, so earlier evidence is requested by digest.
         let mut later = measured[at + 1..].iter();
         let target = match later.any(|(one, other)| one.pass == evidence.pass && other.device == range.device) {
             true => by_digest(digest),
@@ -159,14 +162,15 @@ fn show(output: &mut Output, inspection: u64, saved: &[Saved], missing: &[String
     )
 }
 
-/// A reading as a line of JSON.
+/// Formats a reading as one line of JSON.
 fn line(reading: &v1::SignedReading) -> Result<String, prost::DecodeError> {
     let mut json = to_json("ReadingBody", &v1::ReadingBody::decode(&reading.body[..])?);
     json["signature"] = json!(hex::encode(&reading.signature));
     Ok(format!("{json}\n"))
 }
 
-/// A name for files. Devices may be called anything, also `../x`, and two may differ only in what no file name has.
+/// Returns a safe, unique file stem. Device names are arbitrary (even `../x`), and two names may collide after
+/// sanitising.
 fn free_name(pass: u32, device: &str, taken: &mut BTreeSet<String>) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
     let name = format!("pass-{pass}-{}", device.chars().map(plain).collect::<String>());
@@ -183,7 +187,7 @@ fn by_digest(digest: Digest) -> ReadingTarget {
     ReadingTarget::Digest(digest.0.to_vec().into())
 }
 
-/// Readings, from the first node that returns them.
+/// Fetches readings, trying each node in turn.
 pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
     get_in_form(cluster, target, Form::Readings).await
 }
@@ -220,7 +224,7 @@ async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> R
         };
         match activity.timeout(cluster.timeout(), asked).await {
             Ok(Ok(readings)) => return Ok(readings),
-            // That no node has them says more than that the next node is down.
+            // Keep a `NotFound` error, which is more informative than a later node being down.
             _ if last.code() == Code::NotFound => {}
             Ok(Err(status)) => last = status,
             Err(_) => last = Status::deadline_exceeded("timed out"),
@@ -229,7 +233,7 @@ async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> R
     Err(last)
 }
 
-/// The readings with a digest in one piece; `None` if no node has them.
+/// Fetches the readings with this digest as a single blob. Returns `None` if no reachable node has them.
 pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest, form: Form) -> anyhow::Result<Option<Bytes>> {
     match get_in_form(cluster, &by_digest(digest), form).await {
         Ok(readings) => {
@@ -242,23 +246,25 @@ pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest, form: Form
     }
 }
 
-/// Nobody who answers has it: the node that is backed up does not run, and a reading that it lacks may be lost.
+/// Returns whether only unreachable nodes could have the reading. A node is stopped while it is backed up, so a lost
+/// reading can also produce this error.
 fn is_away(status: &Status) -> bool {
     let info = status.get_details_error_info();
     info.is_some_and(|info| info.reason == "READING_AWAY")
 }
 
-/// The account of the readings' copies. None from a release that keeps none.
+/// Fetches the replica counts of the readings. Returns `None` if the node's version does not track them.
 pub(super) async fn count_copies(cluster: &Cluster) -> Result<Option<v1::GetReadingCopiesResponse>, Failure> {
     cluster.ask_if_supported(&v1::GetReadingCopiesRequest {}).await
 }
 
-/// How the readings of the port are kept; nothing if the cluster cannot say.
+/// Like `count_copies`, but returns `None` on any error.
 pub(super) async fn copies(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
     count_copies(cluster).await.ok().flatten()
 }
 
-/// The same, once the nodes that are left have looked for what belongs on them now, or after some seconds.
+/// Polls the replication status after a membership change, until all nodes have checked their replicas and none is
+/// missing. Returns the latest status on timeout.
 pub(super) async fn copies_after_a_change(cluster: &Cluster) -> Option<v1::GetReadingCopiesResponse> {
     let end = Instant::now() + SETTLES_WITHIN.min(cluster.timeout());
     loop {
@@ -275,7 +281,7 @@ pub(super) fn is_checked(copies: &v1::GetReadingCopiesResponse) -> bool {
     copies.nodes.iter().all(near)
 }
 
-/// In a line for people.
+/// Summarises the replication status in one line.
 pub(super) fn in_words(copies: &v1::GetReadingCopiesResponse) -> String {
     let mut said = Vec::new();
     if copies.lost > 0 {

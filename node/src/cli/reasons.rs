@@ -1,4 +1,4 @@
-//! `portcullis errors`: what each reason of a refusal, and each finding, means.
+//! `portcullis errors`: explains error reasons and finding codes.
 
 use clap::Args;
 use portcullis_domain::finding::FindingCode;
@@ -10,14 +10,14 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Column;
 use crate::output::Output;
 
-/// `portcullis errors`.
+/// Arguments of `portcullis errors`.
 #[derive(Debug, Clone, Args)]
 pub struct ErrorsArgs {
     /// Only this reason or finding, such as WRONG_STAGE.
     pub code: Option<String>,
 }
 
-/// Reasons that a node gives on the way to the ledger.
+/// Error reasons that come from the API layer rather than the ledger.
 const OTHERS: &[(&str, &str)] = &[
     (
         "OUTCOME_UNKNOWN",
@@ -104,7 +104,7 @@ const OTHERS: &[(&str, &str)] = &[
     ),
     (
         "OTHER_CLUSTER",
-        "The call names another cluster than the node's, as after a restore; try a node of the current cluster.",
+        "The call is for a different cluster, for example after a restore; try a node of the current cluster.",
     ),
     (
         "CERTIFICATE_REFUSED",
@@ -216,7 +216,7 @@ fn rows(code: Option<&str>) -> Result<Vec<CodeMeaning>, Failure> {
         code,
         meaning,
     });
-    // Some reasons are given to devices and to others alike.
+    // Skip device reasons that are already listed as refusals or API errors.
     let devices_alone = DeviceReason::ALL.iter().filter(|reason| {
         let shared = RefusalReason::ALL.iter().map(|other| other.as_str());
         let mut shared = shared.chain(OTHERS.iter().map(|(code, _)| *code));

@@ -1,4 +1,4 @@
-//! Portal records and X-ray images that the command line names, as readings.
+//! Converts radiation portal recordings and X-ray image files given on the command line to readings.
 
 use std::error::Error;
 use std::path::Path;
@@ -13,12 +13,12 @@ use portcullis_learning::scan_file::{Geometry, Scan};
 use super::files;
 use crate::failure::Failure;
 
-/// An image as a scanner would send it.
+/// An X-ray image, converted to the readings that a scanner would send.
 pub(super) struct Image {
-    /// Names what was cut off, interpolated or not read.
+    /// Readings that report which parts of the image were cropped, interpolated or not read.
     pub(super) prelude: Vec<ReadingContent>,
     pub(super) strips: Vec<ReadingContent>,
-    /// The size and type that the scale of the image rests on, if none was given.
+    /// The container size-type code assumed for scaling the image, if none was given.
     pub(super) assumed: Option<&'static str>,
 }
 
@@ -45,7 +45,7 @@ impl FromStr for PixelSize {
     }
 }
 
-/// Reads a recorded pass, against the background of another file if one is named.
+/// Reads a radiation portal recording, optionally taking the background from a separate file.
 pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording, Failure> {
     let recording = parse(pass, Recording::read)?;
     match background {
@@ -54,7 +54,7 @@ pub(super) fn portal(pass: &Path, background: Option<&Path>) -> Result<Recording
     }
 }
 
-/// Reads an image of a container of this size and type, which is empty if unknown.
+/// Reads an X-ray image. `size_type` is the container's ISO 6346 size-type code, or empty if unknown.
 pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> Result<Image, Failure> {
     let scan = parse(file, Scan::read)?;
     let geometry = Geometry {
@@ -73,7 +73,7 @@ pub(super) fn image(file: &Path, size_type: &str, pixel: Option<PixelSize>) -> R
     })
 }
 
-/// Reads the value of `--size-type`.
+/// Parses the value of `--size-type`.
 pub(super) fn parse_size_type(text: &str) -> Result<String, String> {
     let code = text.trim().to_ascii_uppercase();
     match code.as_bytes() {

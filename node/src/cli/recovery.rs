@@ -1,4 +1,4 @@
-//! `portcullis recovery`.
+//! `portcullis recovery`: reviews possible losses after a restore, reinstates holds and ends the release freeze.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -21,7 +21,7 @@ use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 use crate::time::with_day;
 
-/// `portcullis recovery`.
+/// Subcommands of `portcullis recovery`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RecoveryCommand {
     /// Show whether releases are frozen, and list what the restore may have lost.
@@ -29,19 +29,19 @@ pub enum RecoveryCommand {
 Example:
   portcullis recovery show")]
     Show,
-    /// Add containers that the former cluster had stopped. After the confirmation, this puts them on hold at once.
+    /// Report containers that the former cluster had stopped. After the freeze, this puts them on hold immediately.
     #[command(after_help = "\
 Examples:
   portcullis recovery report MSKU1234565 CSQU3054383
   portcullis recovery report --terminal T1 --file stopped.txt")]
     Report {
-        /// Container numbers; at most 1,000 with those of the file.
+        /// Container numbers; at most 1,000, including those in --file.
         #[arg(value_name = "CONTAINER", required_unless_present_any = ["file", "terminal"])]
         containers: Vec<EquipmentId>,
         /// Text file with one container number on each line.
         #[arg(long, value_name = "FILE")]
         file: Option<PathBuf>,
-        /// This is the terminal's complete list, so its gateway's report is no longer awaited.
+        /// Treat this as the terminal's complete list, and stop waiting for its gateway's report.
         #[arg(long, value_name = "TERMINAL")]
         terminal: Option<String>,
         /// Request options.
@@ -54,7 +54,8 @@ Examples:
   portcullis recovery hold
   portcullis recovery hold 2,5-9")]
     Hold {
-        /// Entries of `recovery show`; by default all reported stops, except containers that only await an analyst.
+        /// Entry numbers from `recovery show`; by default all reported stops, except containers that only await an
+        /// analyst.
         #[arg(value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
         entries: Vec<RangeInclusive<u16>>,
         /// Request options.
@@ -66,10 +67,10 @@ Examples:
 Example:
   portcullis recovery confirm --accept 1,4-6 --reason \"compared with the customs system\"")]
     Confirm {
-        /// What you checked, kept in the log.
+        /// The checks that you made, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Open entries of `recovery show` that need no further action. Each officer has to name all of them.
+        /// Open entries from `recovery show` that need no further action. Each officer must list all of them.
         #[arg(long, value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
         accept: Vec<RangeInclusive<u16>>,
         /// Request options.
@@ -110,7 +111,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Recover
                 entries: numbers(entries),
             };
             let applied = cluster.ask(&request).await?.applied;
-            // The write stands even if this read fails.
+            // The write has been applied, so a failure of this read is not an error.
             let state = read(cluster).await.ok();
             let more = json!({ "open_entries": state.as_ref().map(|state| state.open_entries) });
             report_with(output, applied, &context, more, "The holds are in force", |layout| {
@@ -279,7 +280,7 @@ fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// The open entries with this check, in the syntax of `--accept`.
+/// Formats the numbers of the open entries for `check` as ranges, in the syntax of `--accept`.
 fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
     let open = state
         .entries
@@ -293,7 +294,7 @@ fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
     Vec::from_iter(ranges).join(",")
 }
 
-/// The steps about scanners and verdicts after a restore or promotion of this state.
+/// Returns the operator's next steps for scanners and image verdicts after a restore or promotion.
 pub(super) fn scan_steps(restored: &Ledger) -> Vec<String> {
     let scanners = Vec::from_iter(restored.scanners().map(|scanner| scanner.spec.id.to_string())).join(", ");
     let has_analysts = restored

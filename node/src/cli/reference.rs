@@ -15,7 +15,7 @@ use super::Cli;
 use super::help::GROUPS;
 use super::shortcuts::TOP_LEVEL;
 
-/// The API's terms, and the manual's.
+/// Maps API terms to the terms used in the manual.
 const WORDS: [(&str, &str); 4] = [
     ("an announcement", "a pre-arrival notice"),
     ("announcement", "pre-arrival notice"),
@@ -23,7 +23,8 @@ const WORDS: [(&str, &str); 4] = [
     ("ruling", "decision"),
 ];
 
-/// A file of the repository, or all files of a directory: comments and private tables exist only there.
+/// Reads a repository file, or concatenates all files in a directory. Comments and private tables are available only as
+/// source text.
 fn source(path: impl AsRef<Path>) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path);
     match std::fs::read_dir(&path) {
@@ -32,13 +33,13 @@ fn source(path: impl AsRef<Path>) -> String {
     }
 }
 
-/// The text before and after the first `marker`.
+/// Splits `text` at the first `marker`. Panics if the marker is missing.
 fn around<'a>(text: &'a str, marker: &str) -> (&'a str, &'a str) {
     text.split_once(marker)
         .unwrap_or_else(|| panic!("the source lacks {marker:?}"))
 }
 
-/// Plain text as Markdown sentences in the manual's words, with options as code and pages as links.
+/// Converts plain text to Markdown: substitutes the manual's terms, formats options as code and links to docs pages.
 fn prose(text: &str) -> String {
     let word = |word: &str| {
         let (bare, end) = word.split_at(word.trim_end_matches(['.', ',', ';', ':', ')', ']', '\n']).len());
@@ -117,7 +118,7 @@ fn option_row(option: &Arg) -> String {
     )
 }
 
-/// The table rows of a command's visible arguments, positional ones first.
+/// Returns the table rows for a command's visible arguments, positional arguments first.
 fn option_rows(command: &Command, wanted: impl Fn(&Arg) -> bool) -> Vec<String> {
     let mut options = Vec::from_iter(command.get_arguments());
     options.retain(|option| wanted(option) && !option.is_hide_set() && option.get_long() != Some("help"));
@@ -133,7 +134,8 @@ fn link(path: &str) -> String {
     format!("[`{path}`](#{})", path.replace(' ', "-"))
 }
 
-/// Appends the paragraphs about a command and those below it. `request` has the rows that are listed once for all writes.
+/// Appends the sections for a command and its subcommands. `request_rows` are the options shared by all write commands,
+/// which are documented only once.
 fn describe(command: &Command, path: &str, request: &[String], text: &mut Vec<String>) {
     text.push(format!("{} {path}", if path.contains(' ') { "###" } else { "##" }));
     if let Some((parent, _)) = TOP_LEVEL.iter().find(|(_, name)| *name == path) {
@@ -175,7 +177,7 @@ fn every_command_is_listed_with_its_help() {
         page.table(title, ["Command", "Purpose"], rows);
     }
     page.fill("global options", &option_table(&option_rows(&root, |_| true)));
-    // It has no other options.
+    // `logout` takes only the request options.
     let request = option_rows(root.find_subcommand("logout").unwrap(), |option| {
         !option.is_global_set()
     });
@@ -192,7 +194,7 @@ fn every_command_is_listed_with_its_help() {
     page.check();
 }
 
-/// One table under each heading. The rows of a heading are consecutive.
+/// Renders `(heading, row)` pairs as one table per heading. Rows with the same heading must be consecutive.
 fn tables(header: &str, rows: impl Iterator<Item = (String, String)>) -> String {
     let rule = "|---".repeat(header.split('|').count());
     let (mut text, mut last) = (String::new(), String::new());

@@ -1,4 +1,4 @@
-//! `portcullis report`.
+//! `portcullis report`: fetches a report and prints it, or saves it as HTML, CSV or JSON.
 
 use std::path::{Path, PathBuf};
 
@@ -18,10 +18,10 @@ use crate::layout::{Column, Layout};
 use crate::output::Output;
 use crate::time;
 
-/// `portcullis report`.
+/// Arguments of `portcullis report`.
 #[derive(Debug, Clone, Args)]
 pub struct ReportArgs {
-    /// Which report.
+    /// Report to generate.
     #[arg(value_enum, ignore_case = true)]
     name: Kind,
     #[command(flatten)]
@@ -29,7 +29,7 @@ pub struct ReportArgs {
     /// kpi: compare with a second period that starts on this date.
     #[arg(long, value_name = "DATE", value_parser = Moment::start)]
     compare_since: Option<Moment>,
-    /// kpi: the last day of that period. With only one end given, it is as long as the first period.
+    /// kpi: last day of the second period. If only its start or end is given, it is as long as the first period.
     #[arg(long, value_name = "DATE", value_parser = Moment::end)]
     compare_until: Option<Moment>,
     /// kpi: only these lanes. Repeat or separate with commas.
@@ -41,10 +41,10 @@ pub struct ReportArgs {
     /// kpi: compare the lanes that have any of these sensors with those that have none, such as nqr, or quantum for magnetometer and NQR.
     #[arg(long, value_name = "SENSOR", value_delimiter = ',')]
     compare_sensors: Vec<String>,
-    /// forecast: how many shifts ahead.
+    /// forecast: number of shifts to forecast.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     shifts: Option<u32>,
-    /// Write the report to a file that ends in .html, .csv or .json. Repeat for several formats of the same figures.
+    /// Write the report to a file that ends in .html, .csv or .json. Repeat to save the same data in several formats.
     #[arg(long, value_name = "FILE")]
     to: Vec<PathBuf>,
 }
@@ -106,7 +106,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ReportArgs
     Ok(Exit::Ok)
 }
 
-/// The format that a file's extension names.
+/// Selects the renderer by file extension.
 fn renderer(file: &Path) -> Result<Renderer, Failure> {
     let extension = file.extension().unwrap_or_default().to_ascii_lowercase();
     match extension.to_str() {
@@ -114,13 +114,13 @@ fn renderer(file: &Path) -> Result<Renderer, Failure> {
         Some("csv") => Ok(report_csv),
         Some("json") => Ok(|report| format!("{:#}\n", report_json(report))),
         _ => Err(
-            Failure::usage("--to", format!("{} names no report format", file.display()))
+            Failure::usage("--to", format!("{} has no supported file extension", file.display()))
                 .next("end the file name in .html, .csv or .json"),
         ),
     }
 }
 
-/// A report for a terminal.
+/// Renders a report as plain text.
 pub(super) fn text(report: &v1::Report, layout: Layout) -> String {
     let (since, until) = (time::with_day(report.since_ms), time::with_day(report.until_ms));
     let mut parts = vec![format!("{}\n{since} to {until}", plain(&report.title))];

@@ -1,4 +1,4 @@
-//! What every write carries: who asks, and as which request; and what became of it.
+//! Helpers for write commands: builds the request context (source, principal and request ID) and prints the result.
 
 use clap::Args;
 use portcullis_domain::id::{Principal, RequestId, SourceId};
@@ -21,12 +21,12 @@ pub struct RequestOptions {
     /// Idempotency key; random by default. A request that is retried with the same ID takes effect only once.
     #[arg(long, value_name = "ID")]
     pub request_id: Option<String>,
-    /// Person or system responsible, kept in the log; by default the local user.
+    /// Person or system responsible, recorded in the log; by default the local user.
     #[arg(long, env = "PORTCULLIS_PRINCIPAL", hide_env_values = true)]
     pub principal: Option<String>,
 }
 
-/// The context of a write. Without a request id on the command line it gets `default_id`, else a random one.
+/// Builds the context of a write. The request ID is `--request-id` if given, otherwise `default_id`, otherwise random.
 pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -> Result<Context, Failure> {
     let source = SourceId::new(&options.source).map_err(|error| bad("--source", &error))?;
     let request = match (&options.request_id, default_id) {
@@ -43,19 +43,19 @@ pub(super) fn context(options: &RequestOptions, default_id: Option<RequestId>) -
     })
 }
 
-/// The name of `--principal`, or else the local user.
+/// Parses the value of `--principal`, defaulting to the local user.
 pub(super) fn principal(name: Option<&str>) -> Result<Principal, Failure> {
     name.map_or_else(user, |name| {
         Principal::new(name).map_err(|error| bad("--principal", &error))
     })
 }
 
-/// The field `context` of a request.
+/// Encodes the `context` field of a request.
 pub(super) fn encode(context: &Context) -> Option<v1::RequestContext> {
     Some(encode_context(context))
 }
 
-/// What became of a write, with what it takes to ask again.
+/// Returns the JSON result of a write, including the identifiers needed to retry it.
 pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value {
     let applied = applied.unwrap_or_default();
     let mut json = json!({
@@ -72,7 +72,7 @@ pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value 
     json
 }
 
-/// What a write went without: a code and a sentence.
+/// Returns a warning code and message if a write was applied without its note or text.
 fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
     match applied.warning() {
         v1::WriteWarning::Unspecified => None,
@@ -87,7 +87,7 @@ fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
     }
 }
 
-/// Warns on stderr if a write went without its text.
+/// Warns on stderr if a write was applied without its note or text.
 pub(super) fn warn_of_omission(applied: Option<v1::Applied>) {
     if let Some((_, what)) = applied.and_then(warning) {
         remark(format!(
@@ -96,7 +96,7 @@ pub(super) fn warn_of_omission(applied: Option<v1::Applied>) {
     }
 }
 
-/// The same for people, in a few words.
+/// Formats the log entry number of a write, or "no change needed" if it created no entry.
 pub(super) fn entry_text(applied: Option<v1::Applied>) -> String {
     match applied.unwrap_or_default().entry {
         Some(entry) => format!("log entry {entry}"),
@@ -104,7 +104,7 @@ pub(super) fn entry_text(applied: Option<v1::Applied>) -> String {
     }
 }
 
-/// Ends a write that was applied: `done` for people, the receipt and the fields of `more` for programs.
+/// Prints the result of a successful write: `message` for text output, or the receipt and `extra_fields` for JSON.
 pub(super) fn report(
     output: &mut Output,
     applied: Option<v1::Applied>,
@@ -115,7 +115,7 @@ pub(super) fn report(
     report_with(output, applied, context, more, done, |_| String::new())
 }
 
-/// The same, followed for people by `details`.
+/// Like `report`, but appends `details` to the text output.
 pub(super) fn report_with(
     output: &mut Output,
     applied: Option<v1::Applied>,
@@ -138,20 +138,21 @@ pub(super) fn report_with(
     Ok(Exit::Ok)
 }
 
-/// Whether the caller may call a method. Trying it without the role would count as a security event.
+/// Returns whether the caller is authorised for `method`. Check first, because a denied call counts as a security
+/// event.
 pub(super) async fn may(cluster: &Cluster, method: &str) -> Result<bool, Failure> {
     let login = cluster.ask(&v1::GetLoginRequest::default()).await?;
     Ok(login.methods.iter().any(|one| one == method))
 }
 
-/// Refuses options about visits below cluster version 4, where a node of an older release would ignore their fields.
+/// Rejects visit-related options below cluster version 4, where older nodes would silently ignore them.
 pub(super) async fn require_visits(cluster: &Cluster, options: &str) -> Result<(), Failure> {
     require_version(cluster, 4, options).await
 }
 
-/// The same for any version.
+/// Fails if the cluster version is below `needed`. `options` names the affected options in the error message.
 pub(super) async fn require_version(cluster: &Cluster, needed: u32, options: &str) -> Result<(), Failure> {
-    // The roles of other agencies read no status, and exist only from version 4 on.
+    // Roles of other agencies cannot read the status, but they exist only since version 4.
     if !may(cluster, "ClusterService/GetStatus").await? {
         return Ok(());
     }
@@ -164,7 +165,7 @@ pub(super) async fn require_version(cluster: &Cluster, needed: u32, options: &st
         .next("leave them out, or finish the upgrade: portcullis cluster upgrade --help"))
 }
 
-/// The principal of a write without `--principal`.
+/// Returns the principal used when `--principal` is not given.
 pub(super) fn claimed_name() -> Result<Principal, Failure> {
     match std::env::var("PORTCULLIS_PRINCIPAL") {
         Ok(name) => Principal::new(name).map_err(|error| bad("PORTCULLIS_PRINCIPAL", &error)),
@@ -172,7 +173,7 @@ pub(super) fn claimed_name() -> Result<Principal, Failure> {
     }
 }
 
-/// The user of this machine, or the program itself if the name cannot stand in the log.
+/// Returns `$USER`, or `cli` if it is unset or not a valid principal.
 fn user() -> Result<Principal, Failure> {
     let user = std::env::var("USER").ok().and_then(|user| Principal::new(user).ok());
     user.map_or_else(|| Principal::new("cli").map_err(|error| bad("--principal", &error)), Ok)

@@ -1,4 +1,5 @@
-//! `portcullis cluster restore` and `recover`: the first node of a new cluster, from a backup or from the last node of the old one.
+//! `portcullis cluster restore` and `recover`: creates the first node of a new cluster, from a backup or from a
+//! surviving node of the old cluster.
 
 mod undone;
 
@@ -20,7 +21,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::ownership::Owner;
 
-/// `portcullis cluster restore`.
+/// Arguments of `portcullis cluster restore`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RestoreArgs {
     #[command(flatten)]
@@ -42,7 +43,7 @@ pub struct RestoreArgs {
     cluster_id: Option<ClusterId>,
 }
 
-/// `portcullis cluster recover`.
+/// Arguments of `portcullis cluster recover`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RecoverArgs {
     /// Configuration file of the surviving node.
@@ -59,12 +60,12 @@ struct Restored {
     cluster: ClusterId,
     node: NodeId,
     data_dir: PathBuf,
-    /// Which other backups supplied personal records.
+    /// Messages about the other backups that supplied personal records.
     supplements: Vec<String>,
     undone: Undone,
-    /// What the operator does next.
+    /// Instructions for the operator.
     next: Vec<String>,
-    /// A configuration file for the node, if it has none.
+    /// Suggested configuration for the node, if `--config` was not given.
     settings: Option<String>,
 }
 
@@ -202,7 +203,7 @@ fn parent_of(directory: &Path) -> PathBuf {
         .to_owned()
 }
 
-/// How the node of a configuration is started as the first of a new cluster.
+/// Returns the steps for starting the configured node as the first node of the new cluster.
 fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
     let mut steps = Vec::new();
     if config.cluster.id.is_some_and(|id| id != cluster) {

@@ -1,4 +1,4 @@
-//! `portcullis retention show` and `set`.
+//! `portcullis retention`: shows and sets the retention rules for raw readings.
 
 use std::str::FromStr;
 
@@ -14,7 +14,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::Output;
 
-/// How long raw readings are kept.
+/// Manage the retention of raw readings.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RetentionCommand {
     /// Show how long readings are kept.
@@ -41,7 +41,7 @@ Example:
         /// node's configuration.
         #[arg(long, value_name = "ON_OFF")]
         archive: Option<OnOff>,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -50,7 +50,7 @@ Example:
     },
 }
 
-/// How long readings are kept.
+/// A retention period in days, or `forever`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Days(Option<u32>);
 
@@ -62,7 +62,7 @@ impl FromStr for Days {
     }
 }
 
-/// How much of a disk stays free.
+/// The percentage of a disk to keep free, or `off`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Percentage(Option<u32>);
 
@@ -74,7 +74,7 @@ impl FromStr for Percentage {
     }
 }
 
-/// Whether something is done.
+/// A boolean option, written as `on` or `off`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum OnOff {
     /// Enabled.
@@ -83,7 +83,7 @@ pub enum OnOff {
     Off,
 }
 
-/// A number from 1 on, or none for a word.
+/// Parses a number in `1..=max`. Returns `None` if `text` is `none_keyword`.
 fn number(text: &str, none: &str, max: u32) -> Result<Option<u32>, String> {
     match text.parse() {
         _ if text == none => Ok(None),
@@ -130,7 +130,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Retenti
     }
 }
 
-/// The rules, a line each.
+/// Formats the retention rules, one per line.
 fn rules(retention: &v1::Retention) -> Vec<String> {
     let kept = |days: Option<u32>| match days {
         None => "forever".to_owned(),

@@ -1,4 +1,4 @@
-//! `portcullis risk`: models that rate manifests and X-ray images, as files and in a running cluster.
+//! `portcullis risk`: trains and manages the models that score manifests and X-ray images.
 
 use std::path::{Path, PathBuf};
 
@@ -25,7 +25,7 @@ use crate::output::Output;
 /// The command that lists the models of the cluster.
 const LIST: &str = "portcullis risk ls";
 
-/// `portcullis risk`.
+/// Subcommands of `portcullis risk`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RiskCommand {
     /// Train a model on declarations whose outcome is known, from a file or from the cluster.
@@ -39,7 +39,7 @@ Examples:
 Example:
   portcullis risk train-images --to images.model")]
     TrainImages(ImagesTrainArgs),
-    /// Add a search of 8-bit X-ray exports to an image model, trained on simulated exports.
+    /// Add a detector for 8-bit X-ray exports to an image model, using simulated exports.
     #[command(after_help = "\
 Example:
   portcullis risk train-exports --base images.model --to images-with-exports.model")]
@@ -162,7 +162,7 @@ fn show_images(output: &mut Output, model: &ImageModel) -> Result<Exit, Failure>
     Ok(Exit::Ok)
 }
 
-/// Whether any tree looks at a feature.
+/// Returns whether any tree splits on `feature`.
 fn uses(model: &RiskModel, feature: usize) -> bool {
     let nodes = model.parts().trees.iter().flat_map(|tree| &tree.nodes);
     let mut splits = nodes.filter_map(|node| node.split);
@@ -178,7 +178,7 @@ async fn add(cluster: &Cluster, output: &mut Output, file: &Path, options: &Requ
     };
     let answer = cluster.ask(&request).await?;
     let digest = hex::encode(&answer.sha256);
-    // A policy names the model by all of its digest.
+    // Print the full digest, because policy files require it.
     let place = match model {
         LearnedModel::Manifest(_) => "under [manifest_models]",
         LearnedModel::Image(_) => "as image_model",

@@ -1,4 +1,4 @@
-//! The default endpoint and identity of root's commands on a machine that `portcullis setup` has configured.
+//! Supplies the default endpoint and identity when root runs a command on a machine configured by `portcullis setup`.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use clap::parser::ValueSource;
 use super::GlobalOptions;
 use crate::installation::{INSTALLED_PROGRAM, Installation, NODE, ROOT};
 
-/// Commands that start their own nodes, or have an identity of their own.
+/// Commands that get no defaults, because they start their own nodes or have their own identity.
 const INDEPENDENT: [&str; 11] = [
     "bench",
     "demo",
@@ -23,7 +23,7 @@ const INDEPENDENT: [&str; 11] = [
     "worker",
 ];
 
-/// Fills in the options that neither a flag nor the environment gives.
+/// Fills in the options that were not set by a flag or an environment variable.
 pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
     if !rustix::process::geteuid().is_root() {
         return;
@@ -32,10 +32,11 @@ pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
     let (Ok(Some(settings)), Ok(program)) = (installation.settings(), std::env::current_exe()) else {
         return;
     };
-    // No role lets root confirm an account; that takes the node's own key.
+    // `user confirm` requires the node's own key; no role allows root to confirm an account.
     let confirms = matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
     let holder = if confirms { NODE } else { ROOT };
-    // Another binary, such as the one that a checkout's tests run, must not reach the office's cluster by accident.
+    // Only the installed binary gets the defaults, so that a test build cannot reach the production cluster by
+    // accident.
     if program == settings.program || program == Path::new(INSTALLED_PROGRAM) {
         fill(
             matches,
@@ -71,7 +72,7 @@ fn is_independent(matches: &ArgMatches) -> bool {
     while let Some((_, below)) = leaf.subcommand() {
         leaf = below;
     }
-    // A node's configuration supplies both options; a gateway's does not.
+    // A node's `--config` supplies both the endpoint and the identity; a gateway's does not.
     let has_node_config = leaf.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
     has_node_config || INDEPENDENT.contains(&command)
 }

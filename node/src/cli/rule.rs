@@ -1,4 +1,4 @@
-//! `portcullis rule`.
+//! `portcullis rule`: adds, lists, back-tests and retires targeting rules.
 
 mod back_test;
 mod list;
@@ -17,10 +17,10 @@ use crate::failure::{Exit, Failure, plain};
 use crate::output::{Output, remark};
 use crate::time;
 
-/// `portcullis rule`.
+/// Subcommands of `portcullis rule`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RuleCommand {
-    /// Add a rule. It also applies to the containers that have not left, and only two officers can waive its selections.
+    /// Add a rule. It also applies to containers that have not left yet. Waiving its selections requires two officers.
     #[command(after_help = "\
 Example:
   portcullis rule add fruit-ec \"goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')\" --action scan --reason \"alert 26-114\" --instructions \"check the reefer unit\"")]
@@ -45,18 +45,18 @@ Example:
     Test {
         /// The condition, in a subset of CEL; see docs/reference/rule-language.md.
         expression: String,
-        /// Which inspections; by default all.
+        /// The period to test; by default all inspections.
         #[command(flatten)]
         period: Period,
     },
-    /// End a rule. The containers that it has selected stay selected.
+    /// Retire a rule. Containers already selected stay selected.
     #[command(after_help = "\
 Example:
   portcullis rule retire fruit-ec --reason \"no finds in three months\"")]
     Retire {
         /// The rule's name, or its number such as rule-7.
         rule: String,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -70,35 +70,36 @@ Example:
     Fields,
 }
 
-/// `portcullis rule add`.
+/// Arguments of `portcullis rule add`.
 #[derive(Debug, Clone, Args)]
 pub struct AddRuleArgs {
     /// A name without spaces, such as fruit-ec.
     name: String,
     /// The condition, in a subset of CEL; see docs/reference/rule-language.md and `rule fields`.
     expression: String,
-    /// The control for a container that matches.
+    /// The control to apply to matching containers.
     #[arg(long, value_enum, ignore_case = true)]
     action: Action,
     /// A sensor in addition to those that the policy requires; implies a scan. Repeat or separate with commas.
     #[arg(long, value_parser = parse_modality, value_delimiter = ',')]
     sensor: Vec<Modality>,
-    /// Why the rule exists. Kept in the personal data store.
+    /// Reason for the rule, saved in the personal data store.
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// What the officer should do with a match. Kept in the personal data store.
+    /// Instructions for the officer who handles a match, saved in the personal data store.
     #[arg(long, value_name = "TEXT")]
     instructions: Option<String>,
     /// The person who is responsible for the rule; by default you.
     #[arg(long, value_name = "PERSON")]
     owner: Option<String>,
-    /// The first day on which it applies, such as 2026-12-01, or a time such as 2026-12-01T08:00+01:00. UTC without an offset.
+    /// First day on which the rule applies, such as 2026-12-01, or a time such as 2026-12-01T08:00+01:00. UTC unless an
+    /// offset is given.
     #[arg(long, value_name = "DATE", value_parser = search::start)]
     from: Option<u64>,
-    /// The last day on which it applies, or the time at which it ends.
+    /// Last day on which the rule applies, or the time at which it expires.
     #[arg(long, value_name = "DATE", value_parser = search::end)]
     until: Option<u64>,
-    /// What happens to a container for which the rule has no result, for instance because a field is not declared.
+    /// How to handle a container for which the rule cannot be evaluated, for example because a field is not declared.
     #[arg(long, value_enum, ignore_case = true, default_value = "review", value_name = "WHAT")]
     on_unknown: OnUnknown,
     #[command(flatten)]
@@ -118,9 +119,9 @@ enum Action {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum OnUnknown {
-    /// It gets a document check, so that leaving a field out does not evade the rule.
+    /// Require a document check, so that omitting a field does not evade the rule.
     Review,
-    /// The rule does not select it.
+    /// Do not select the container.
     Ignore,
 }
 
@@ -184,7 +185,7 @@ async fn add(cluster: &Cluster, output: &mut Output, args: AddRuleArgs) -> Resul
     report(output, added.applied, &context, more, &done)
 }
 
-/// Compiles the rule here, so that an error can point at its position.
+/// Compiles the rule locally, so that errors can show their position in the expression.
 fn check_expression(expression: &str) -> Result<(), Failure> {
     portcullis_rules::compile(expression).map(drop).map_err(|error| {
         remark(error.excerpt(expression));
@@ -194,7 +195,7 @@ fn check_expression(expression: &str) -> Result<(), Failure> {
     })
 }
 
-/// Names the option in place of the API's field.
+/// Replaces the API field name in a failure with the corresponding command-line option.
 pub(super) fn with_option(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("until_ms") => "--until".to_owned(),

@@ -1,4 +1,4 @@
-//! `portcullis inspection queue`, `reserve` and `adjudicate`: what officers do.
+//! The officers' commands `portcullis inspection queue`, `reserve` and `adjudicate`.
 
 use clap::ValueEnum;
 use portcullis_console::reason_contradiction;
@@ -17,7 +17,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 
-/// What an officer decides.
+/// An officer's decision on a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Ruling {
     /// Release the container.
@@ -28,7 +28,7 @@ pub enum Ruling {
     Seize,
 }
 
-/// What an officer decides.
+/// Arguments of `inspection adjudicate`.
 pub(super) struct Asked {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
@@ -45,7 +45,7 @@ async fn number(cluster: &Cluster, target: Target) -> Result<u64, Failure> {
     }
 }
 
-/// Refuses a standard reason of the console that contradicts the ruling or a recorded find.
+/// Rejects `reason` if it is one of the console's preset reasons and contradicts the ruling or a recorded find.
 async fn check_reason(cluster: &Cluster, inspection: u64, ruling: v1::Ruling, reason: &str) -> Result<(), Failure> {
     if let Some(why) = reason_contradiction(ruling, reason, false) {
         return Err(Failure::usage("--reason", why));
@@ -95,7 +95,7 @@ pub(super) async fn adjudicate(
         "inspection": inspection, "ruling": words::ruling(ruling as i32), "awaits_officer": answer.awaits_officer,
     });
     let told = match answer.awaits_officer {
-        true => format!("insp-{inspection} awaits a second officer, who will not see this ruling"),
+        true => format!("insp-{inspection} awaits a second officer, who will not see this decision"),
         false => format!("insp-{inspection} is {done}"),
     };
     let mut related = Related::default();

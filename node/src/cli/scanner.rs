@@ -1,4 +1,5 @@
-//! `portcullis scanner`: installed scanners and their scans. `portcullis-gateway` has the commands that read their files.
+//! `portcullis scanner`: manages installed scanners and their scans. The subcommands that read scanner files are in
+//! `portcullis-gateway`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -22,7 +23,7 @@ use crate::output::{Output, remark};
 /// The default of `--quiet`: 4 hours.
 const QUIET_MS: u64 = 4 * 3600 * 1000;
 
-/// `portcullis scanner`.
+/// Arguments of `portcullis scanner`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ScannerArgs {
     #[command(subcommand)]
@@ -38,25 +39,30 @@ Example:
     Add {
         /// Name of the scanner.
         name: String,
-        /// The terminal or site where it stands.
+        /// Terminal or site where the scanner is installed.
         #[arg(long)]
         terminal: String,
-        /// Its lane, such as 3, which is created as a scheduled lane if it does not exist. By default a new scanner gets an unscheduled lane of its own.
+        /// Lane of the scanner, such as 3; created as a scheduled lane if it does not exist. By default a new scanner
+        /// gets its own unscheduled lane.
         #[arg(long)]
         lane: Option<LaneId>,
-        /// What it measures. Repeat it for a scanner that delivers several. By default this is inferred from its scans.
+        /// Kind of scanner. Repeat for a scanner that delivers several kinds of data. By default this is inferred from
+        /// its scans.
         #[arg(long, value_delimiter = ',', ignore_case = true)]
         kind: Vec<ScannerKind>,
-        /// How much later than the lane's other devices it records the same truck, such as 20s, or -45s if earlier; 0 for a new scanner.
+        /// Delay between the lane's other devices and this scanner recording the same truck, such as 20s, or -45s if
+        /// the scanner is earlier; 0 for a new scanner.
         #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = parse_offset)]
         offset: Option<i64>,
-        /// Its record without a container number may belong to any container that passed the lane this long before or after; 30s for a new scanner.
+        /// Matching window: a record without a container number may belong to any container that passed the lane within
+        /// this time before or after it; 30s for a new scanner.
         #[arg(long, value_name = "TIME", value_parser = parse_duration)]
         window: Option<Duration>,
-        /// Its gateway's public key, from `scanner key`. Only records that are signed with it are then accepted.
+        /// Public key of the scanner's gateway, from `scanner key`. Once set, only records signed with this key are
+        /// accepted.
         #[arg(long, value_name = "HEX", value_parser = parse_key)]
         key: Option<[u8; 32]>,
-        /// Remove its key, and accept unsigned records.
+        /// Remove the gateway's key, and accept unsigned records.
         #[arg(long, conflicts_with = "key")]
         no_key: bool,
         /// Raise an alarm after this long without a scan, such as 90m or 3d, or `never`; 4h for a new scanner.
@@ -68,7 +74,7 @@ Example:
     /// List the scanners and what they have delivered.
     #[command(visible_alias = "status")]
     Ls,
-    /// Remove a scanner. Its scans stay.
+    /// Remove a scanner; keep its scans.
     Remove {
         /// Name of the scanner.
         name: String,
@@ -95,9 +101,9 @@ Example:
     Identify {
         /// The inspection that has the scan, by number or container ID.
         inspection: String,
-        /// The right container.
+        /// ID of the correct container.
         container: String,
-        /// Which of its scans, from 1 as in `scanner show`; by default the only one.
+        /// Scan number, starting at 1 as in `scanner show`. Optional if the inspection has only one scan.
         #[arg(long, value_name = "N")]
         scan: Option<usize>,
         #[command(flatten)]
@@ -199,7 +205,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                 }),
             };
             let applied = cluster.ask(&request).await?.applied;
-            // The write has succeeded, so a failure to read the lane back is no error.
+            // The write has succeeded, so ignore a failure to read the lane back.
             let lane = definition(&cluster, &name)
                 .await
                 .ok()
@@ -277,7 +283,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
     }
 }
 
-/// The current definition of a scanner; none if it is not registered.
+/// Fetches a scanner's definition. Returns `None` if the scanner is not registered.
 async fn definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerDefinition>, Failure> {
     let consistency = v1::Consistency::Quorum.into();
     let listed = cluster.ask(&v1::ListScannersRequest { consistency }).await?.scanners;
@@ -285,7 +291,8 @@ async fn definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerD
     Ok(definitions.find(|known| known.name == name))
 }
 
-/// A node of 0.5.0 would register the scanner and ignore the options of its lane.
+/// Fails if the cluster version does not support scanner lanes. A 0.5.0 node would register the scanner but ignore the
+/// lane options.
 async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failure> {
     let needed = Rule::ScannersBelongToLanes.since().number();
     match cluster.status().await?.cluster_version {
@@ -298,7 +305,7 @@ async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failur
     }
 }
 
-/// The word for a scanner's health; none if no fault is known.
+/// Returns a short label for a scanner's fault, or `None` if no fault is known.
 pub(super) fn fault_word(state: v1::ScannerState) -> Option<&'static str> {
     match state {
         v1::ScannerState::Unspecified | v1::ScannerState::Ok | v1::ScannerState::Closed => None,
@@ -416,7 +423,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
             if case.scans.is_empty() { " has no scan." } else { "" }
         );
         text += &layout.section("Scans", |layout| case_file::scans::text(&case, &found.records, layout));
-        text + &layout.section("It may be", |layout| {
+        text + &layout.section("Possible containers", |layout| {
             layout.bullets(&Vec::from_iter(found.candidates.iter().map(candidate)))
         })
     })?;

@@ -28,14 +28,14 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::Output;
 
-/// `portcullis screen`.
+/// Arguments of `portcullis screen`.
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("input").args(["declaration", "n42", "image"]).required(true).multiple(true))]
 pub struct ScreenArgs {
     /// Customs declaration (WCO Data Model, XML).
     #[arg(long, value_name = "FILE")]
     pub declaration: Option<PathBuf>,
-    /// Container ID; chooses one of several in the declaration.
+    /// Container ID, if the declaration lists several containers.
     #[arg(long, value_name = "ID", requires = "declaration")]
     pub equipment: Option<String>,
     /// Recording of a pass through a radiation portal (ANSI N42.42, 2006 or 2012).
@@ -48,22 +48,22 @@ pub struct ScreenArgs {
     /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.
     #[arg(long, value_name = "FILE")]
     pub image: Option<PathBuf>,
-    /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default that of the declaration.
+    /// ISO 6346 size and type, such as 45G1, used to scale the image; by default taken from the declaration.
     #[arg(long, value_name = "CODE", value_parser = recordings::parse_size_type)]
     pub size_type: Option<String>,
     /// Pixel size in millimetres, such as 4 or 5.5x4 (width x height); by default derived from the container's size.
     #[arg(long, value_name = "MM", requires = "image")]
     pub pixel_size: Option<recordings::PixelSize>,
-    /// The policy to judge by.
+    /// The policy to apply.
     #[command(flatten)]
     pub policy: PolicyArgs,
-    /// Where its external algorithms run.
+    /// The model server for the policy's external algorithms.
     #[command(flatten)]
     pub server: ModelServerArgs,
     /// Write an HTML page with the recommendation, the marked image and the spectrum.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Also print what each source saw, and every finding. JSON always has them.
+    /// Also print the evidence from each source, and every finding. JSON output always includes them.
     #[arg(long, short = 'v', alias = "verbose")]
     pub full: bool,
 }
@@ -196,7 +196,8 @@ impl Inputs {
     }
 }
 
-/// Reads the only or the selected container of a declaration, with its ID if the declaration or `--equipment` gives one.
+/// Reads a declaration's only container, or the one selected by `--equipment`. The returned ID is `None` if neither the
+/// declaration nor the option provides it.
 fn container(file: &Path, named: Option<EquipmentId>) -> Result<(Option<EquipmentId>, DeclaredContainer), Failure> {
     let declaration =
         declaration::read_amendment(&files::read(file)?).map_err(|error| files::failure(file, chain(&error)))?;

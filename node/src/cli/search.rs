@@ -1,4 +1,4 @@
-//! `portcullis inspection search`.
+//! `portcullis inspection search`: finds inspections by free text and filters.
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
@@ -15,10 +15,9 @@ use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 use crate::time;
 
-/// The most results of one request.
 const PAGE: usize = 500;
 
-/// `portcullis inspection search`.
+/// Arguments of `portcullis inspection search`.
 #[derive(Debug, Clone, Args)]
 pub struct SearchArgs {
     /// Part of a container number; or goods, a find, a threat, a vessel, a bill, a seal, a reference or an HS code.
@@ -50,7 +49,7 @@ pub struct SearchArgs {
     /// A reference, such as the number of a declaration.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reference: Option<String>,
-    /// Words that must all occur in what an examination found.
+    /// Words that must all occur in the finds of an examination.
     #[arg(long, value_name = "WORDS", value_parser = NonEmptyStringValueParser::new())]
     find: Option<String>,
     /// A suspected threat or an identified nuclide, such as weapons or Co-60.
@@ -70,15 +69,15 @@ pub struct SearchArgs {
     /// The engine's recommendation. Repeat or separate with commas.
     #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
     tier: Vec<Tier>,
-    /// What has become of the container. Repeat or separate with commas.
+    /// Outcome of the case. Repeat or separate with commas.
     #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
     outcome: Vec<Outcome>,
-    /// The most results to show; 0 shows all.
+    /// Maximum number of results; 0 shows all.
     #[arg(long, default_value_t = 50)]
     limit: usize,
 }
 
-/// When inspections were announced.
+/// Filters inspections by the time that they were announced.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct Period {
     /// Announced on this date or later, such as 2026-12-01, from a time such as 2026-12-01T08:00+01:00 (UTC without
@@ -91,7 +90,7 @@ pub struct Period {
 }
 
 impl Period {
-    /// Its start and its end, unless they are reversed.
+    /// Resolves the start and end to timestamps in milliseconds. Fails unless the end is after the start.
     pub(super) async fn range(self, cluster: &Cluster) -> Result<(Option<u64>, Option<u64>), Failure> {
         let [since, until] = resolve(cluster, [self.since, self.until]).await?;
         check_range("--since", since, until)?;
@@ -99,7 +98,7 @@ impl Period {
     }
 }
 
-/// Refuses an `--until` that is not after the start, which `start_option` gave.
+/// Fails unless `until` is after `start`. `start_option` names the start option in the error message.
 pub(super) fn check_range(start_option: &str, start: Option<u64>, until: Option<u64>) -> Result<(), Failure> {
     match start.zip(until) {
         Some((start, until)) if until <= start => {
@@ -145,13 +144,13 @@ enum Direction {
     RemainingOnBoard = v1::Direction::RemainingOnBoard as isize,
 }
 
-/// Reads a time, or a date as its first moment.
+/// Parses the start of a range. A date without a time means the start of that day.
 pub(super) fn start(text: &str) -> Result<u64, String> {
     let moment = time::parse(text).or_else(|| time::parse(&format!("{}T00:00", text.trim())));
     moment.ok_or_else(|| "expected a date such as 2026-12-01, or a time such as 2026-12-01T08:00".to_owned())
 }
 
-/// Reads a time, or a date as the first moment after it.
+/// Parses the exclusive end of a range. A date without a time means the start of the next day.
 pub(super) fn end(text: &str) -> Result<u64, String> {
     time::parse(text).map_or_else(|| Ok(start(text)? + time::DAY_MS), Ok)
 }
@@ -231,7 +230,8 @@ async fn pages(cluster: &Cluster, mut request: v1::SearchInspectionsRequest, lim
     Ok((found, !request.page_token.is_empty()))
 }
 
-/// What a text can be, the cluster version that knows it, whether it takes a customs role, and its field.
+/// A field covered by free-text search: its option name, minimum cluster version, whether it requires a customs role,
+/// and its accessor.
 type Meaning = (
     &'static str,
     u32,
@@ -255,8 +255,8 @@ const MEANINGS: [Meaning; 10] = [
     ("officer", 5, true, |request| &mut request.officer),
 ];
 
-/// Searches for a text as everything that it can be and that no option sets. A text with a digit that is part of a container
-/// number means only that.
+/// Searches for `text` in every field that no option has set, and merges the results. If `text` contains a digit and
+/// matches a container number, only the container matches are returned.
 async fn by_text(
     cluster: &Cluster,
     options: &v1::SearchInspectionsRequest,
@@ -280,7 +280,8 @@ async fn by_text(
         field.push_str(text);
         let (page, further) = match pages(cluster, request, limit).await {
             Err(failure) if failure.reason.as_deref() == Some("INVALID_ARGUMENT") => {
-                // Unless the text does not fit this field, an option is wrong.
+                // An error about this field only means that `text` is not valid for it. Any other error comes from an
+                // invalid option.
                 if !failure.field.as_ref().is_some_and(|field| field.starts_with(name)) {
                     return Err(failure);
                 }
@@ -347,7 +348,7 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
     });
     let mut columns = COLUMNS;
     if layout.is_csv() {
-        // CSV column names are a released interface.
+        // Keep the old name, because CSV column names are a stable interface.
         columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
     }
     layout.table(&columns, rows.collect())

@@ -1,4 +1,4 @@
-//! `portcullis selection`.
+//! `portcullis selection`: shows, waives and withdraws the selection of containers for customs controls.
 
 mod show;
 mod status;
@@ -17,10 +17,10 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// `portcullis selection`.
+/// Subcommands of `portcullis selection`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum SelectionCommand {
-    /// Show the controls of a container and the grounds for them, and verify its random draw on this machine.
+    /// Show which controls a container was selected for and why, and verify its random draw locally.
     #[command(after_help = "\
 Example:
   portcullis selection show MSKU1234565")]
@@ -30,10 +30,10 @@ Example:
 Example:
   portcullis selection waive MSKU1234565 --reason \"diplomatic consignment\"")]
     Waive {
-        /// Which inspection.
+        /// The target inspection.
         #[command(flatten)]
         target: SelectionTarget,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -57,7 +57,7 @@ Example:
     Approvals,
 }
 
-/// The inspection that a command is about.
+/// Identifies the inspection that a command applies to.
 #[derive(Debug, Clone, Args)]
 pub struct SelectionTarget {
     /// Inspection number such as insp-7, or a container number for its latest visit.
@@ -72,7 +72,7 @@ impl SelectionTarget {
         match inspection::target(&self.target, self.container)? {
             Target::Inspection(number) => Ok(number),
             container @ Target::EquipmentId(_) => {
-                // A lagging node could answer with the container's previous visit.
+                // Use a quorum read, because a lagging node could return the container's previous visit.
                 let request = v1::GetInspectionRequest {
                     target: Some(container),
                     consistency: v1::Consistency::Quorum.into(),
@@ -113,7 +113,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
     }
 }
 
-/// A channel in words.
+/// Returns the display name of a control channel.
 pub(super) fn control(channel: i32) -> String {
     match v1::Channel::try_from(channel) {
         Ok(v1::Channel::Release) => "release on documents".to_owned(),
@@ -128,7 +128,7 @@ pub(super) fn sensors(sensors: &[i32]) -> String {
     Vec::from_iter(sensors.iter().copied().map(words::modality)).join(", ")
 }
 
-/// Millionths as a percentage, without rounding.
+/// Formats parts per million as a percentage, without rounding.
 fn percent(ppm: u32) -> String {
     format!("{} %", f64::from(ppm) / 10_000.0)
 }

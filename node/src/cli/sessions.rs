@@ -1,4 +1,4 @@
-//! `portcullis access link`, `sessions` and `end`: people who log in.
+//! `portcullis access link`, `sessions` and `end`: manages login links, sessions and identity provider accounts.
 
 use portcullis_client::identity::is_encrypted;
 use portcullis_domain::access::Name;
@@ -13,7 +13,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// For whom a link is.
+/// Arguments of `portcullis access link`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct LinkArgs {
     /// Person, such as person/ana.
@@ -24,7 +24,7 @@ pub struct LinkArgs {
     /// Public URL of the web console if it differs from the endpoint, such as https://customs.port.example.
     #[arg(long, value_name = "URL", value_parser = parse_base_url)]
     base_url: Option<String>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.
@@ -32,12 +32,12 @@ pub struct LinkArgs {
     options: RequestOptions,
 }
 
-/// Who is logged out.
+/// Arguments of `portcullis access end`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct EndArgs {
     /// Person, such as person/ana.
     name: Name,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.
@@ -92,7 +92,8 @@ pub(super) fn parse_base_url(url: &str) -> Result<String, &'static str> {
     }
 }
 
-/// Binds the account with this subject and issuer to a person, or without one unbinds theirs.
+/// Binds an identity provider account, given as `(subject, issuer)`, to a person. If `account` is `None`, removes the
+/// person's binding.
 pub(super) async fn bind(
     cluster: &Cluster,
     output: &mut Output,
@@ -126,12 +127,12 @@ pub(super) async fn bind(
     )
 }
 
-/// Where a browser uses a link.
+/// Returns the URL of a login link on the given node.
 pub(crate) fn link_of(node: &str, secret: &str) -> String {
     format!("{}/login?link={secret}", console_url(node))
 }
 
-/// The base URL of a node's web console.
+/// Returns the base URL of a node's web console.
 pub(super) fn console_url(node: &str) -> String {
     let node = node.trim_end_matches('/');
     let place = node.split_once("://").map_or(node, |(_, place)| place);

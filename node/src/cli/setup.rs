@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use portcullis_domain::access::Role;
 use portcullis_domain::id::TerminalId;
 
-/// `portcullis setup`.
+/// Arguments of `portcullis setup`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct SetupArgs {
     /// IP address or host name at which browsers reach this machine; by default its address, if it has only one.
@@ -15,7 +15,7 @@ pub struct SetupArgs {
     /// TCP port of the console and the API; by default 7401.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) port: Option<u16>,
-    /// IP address to listen on, if --address does not lead to one of this machine's, as behind NAT.
+    /// IP address to listen on, if --address does not resolve to a local address, for example behind NAT.
     #[arg(long, value_name = "IP")]
     pub(crate) listen: Option<IpAddr>,
     /// Folder in which the scanner saves its scans; by default /srv/scans.
@@ -24,7 +24,7 @@ pub struct SetupArgs {
     /// Folder from which manifests, declarations and lists are read; by default none.
     #[arg(long, value_name = "DIR|none")]
     pub(crate) document_folder: Option<String>,
-    /// Terminal or site where the scanner stands; by default T1.
+    /// Terminal or site where the scanner is installed; by default T1.
     #[arg(long)]
     pub(crate) terminal: Option<TerminalId>,
     /// The port's time zone, such as Europe/Berlin; by default this machine's.
@@ -33,25 +33,26 @@ pub struct SetupArgs {
     /// User name of the first administrator; by default admin.
     #[arg(long, value_name = "NAME")]
     pub(crate) admin: Option<String>,
-    /// Further role for the administrator, such as clerk to upload lists and report gate-outs. Repeat or separate with commas.
+    /// Additional role for the administrator, such as clerk to upload lists and report gate-outs. Repeat or separate
+    /// with commas.
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',')]
     pub(crate) roles: Vec<Role>,
     /// Directory or object store for the nightly backups; by default /var/lib/portcullis-backup.
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) backup_to: Option<String>,
-    /// Your own certificate for --address, followed by its intermediates. Browsers then need no further CA.
+    /// Your own certificate for --address, followed by its intermediates. Browsers then need no additional CA.
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate: Option<PathBuf>,
-    /// Its private key, if that is in another file.
+    /// Private key for --certificate, if it is in a separate file.
     #[arg(long, value_name = "FILE", requires = "certificate")]
     pub(crate) key: Option<PathBuf>,
     /// Stop using your own certificate.
     #[arg(long, conflicts_with = "certificate")]
     pub(crate) no_certificate: bool,
-    /// Further domain or public IP address for which the CA may issue certificates. Repeatable.
+    /// Additional domain or public IP address for which the CA may issue certificates. Repeatable.
     #[arg(long, value_name = "HOST")]
     pub(crate) allow: Vec<String>,
-    /// Keep all files in this directory, and run in the foreground. Needs no root.
+    /// Store all files in this directory, and run in the foreground. Does not require root.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
     /// Run until Ctrl-C, instead of installing systemd services.

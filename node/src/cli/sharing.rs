@@ -1,4 +1,4 @@
-//! `portcullis sharing`.
+//! `portcullis sharing`: lets other agencies query local watch lists, and checks containers against their lists.
 
 use clap::Subcommand;
 use portcullis_proto::v1;
@@ -11,7 +11,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// `portcullis sharing`.
+/// Subcommands of `portcullis sharing`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum SharingCommand {
     /// Let another agency query the identifiers of a watch list, and print the key for it to pin. Repeat to change the quota.
@@ -27,14 +27,14 @@ Example:
         /// The name in the partner's certificate.
         #[arg(long, value_name = "system/ID")]
         to: String,
-        /// Identifiers per UTC day.
+        /// Maximum number of identifiers that the partner may query per UTC day.
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
         quota: u32,
         /// Reason and request options.
         #[command(flatten)]
         why: Reasoned,
     },
-    /// Replace the key of a share, which makes earlier answers useless. The partner follows by itself.
+    /// Rotate a share's key, which invalidates earlier responses. The partner updates automatically.
     #[command(after_help = "\
 Example:
   portcullis sharing rotate north --reason \"weekly rotation\"")]
@@ -61,19 +61,19 @@ Example:
 Example:
   portcullis sharing add-partner customs --share north --reason \"agreement 12\" --key 3b6a27bcceb6a42d62a3a8d02a6f0d73653215771de243a63ac048a18b59da29")]
     AddPartner {
-        /// Name of its entry under `partners` in the nodes' configuration.
+        /// Name of the partner's entry under `partners` in the nodes' configuration.
         name: String,
         /// Name of the share at that agency.
         #[arg(long)]
         share: String,
-        /// The key that `sharing grant` printed there.
+        /// The key that `sharing grant` printed at that agency.
         #[arg(long, value_name = "HEX", value_parser = parse_key)]
         key: [u8; 32],
         /// Reason and request options.
         #[command(flatten)]
         why: Reasoned,
     },
-    /// Stop checking against a partner. Its hits stay.
+    /// Stop checking against a partner. Hits are kept.
     #[command(after_help = "\
 Example:
   portcullis sharing remove-partner customs --reason \"the agreement has ended\"")]
@@ -91,10 +91,10 @@ Example:
     Ls,
 }
 
-/// The options of every change.
+/// Options common to all `sharing` commands that make a change.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Reasoned {
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! What a package brings besides the program: completions for shells, and pages for `man`.
+//! `portcullis shell`: generates the shell completions and man pages that packages ship with the binary.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ use super::{Cli, words};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// Wraps the generated Bash function, to complete the containers of open inspections.
+/// Wraps the generated Bash function to also complete the container IDs of open inspections.
 const BASH_CONTAINERS: &str = r#"
 _portcullis_with_containers() {
     _portcullis "$@"
@@ -63,12 +63,13 @@ fn completions(shell: Shell) -> String {
     format!("{}{containers}", String::from_utf8_lossy(&script))
 }
 
-/// Lists the values of `--stage` and `--kind`. Only for completion: the real parsers accept more spellings.
+/// Adds the possible values of `--stage` and `--kind`. Used only for completion, because the real parsers accept more
+/// spellings.
 fn with_values(command: clap::Command) -> clap::Command {
     let is_device = command.get_name() == "set-device";
     let command = command.mut_args(|arg| {
         let values: Vec<&'static str> = match arg.get_long() {
-            // clap takes only static names.
+            // Leak the names, because clap requires `&'static str`.
             Some("stage") => (1..=v1::Stage::Closed as i32)
                 .map(|stage| &*words::stage(stage).leak())
                 .collect(),
@@ -82,7 +83,7 @@ fn with_values(command: clap::Command) -> clap::Command {
 }
 
 fn man_pages(dir: &Path) -> Result<(), Failure> {
-    // A man page has its own list of commands.
+    // Drop the command overview, because man pages list the subcommands themselves.
     let command = Cli::command().before_help(None::<&str>).before_long_help(None::<&str>);
     let written = std::fs::create_dir_all(dir).and_then(|()| clap_mangen::generate_to(command, dir));
     written.map_err(|error| {

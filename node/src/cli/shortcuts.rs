@@ -1,4 +1,5 @@
-//! Commands and flags that exist only on the command line, not in the public command types.
+//! Shortcut commands and flags that are added to the clap parser at run time, and are not part of the public command
+//! types.
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, FromArgMatches as _};
@@ -17,7 +18,7 @@ pub(super) const TOP_LEVEL: [(&str, &str); 6] = [
     ("shell", "completions"),
 ];
 
-/// The commands that print CSV, by their last word or all of them.
+/// Commands that support CSV output, identified by their last word or by their full path.
 const LISTINGS: [&str; 15] = [
     "approvals",
     "errors",
@@ -36,21 +37,22 @@ const LISTINGS: [&str; 15] = [
     "vessel show",
 ];
 
-/// What the command line says beyond [`super::Cli`].
+/// Command-line settings that are not part of [`super::Cli`].
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Flags {
     /// How to print a file, such as a checkpoint.
     pub(super) file_format: FileFormat,
     /// `inspection exit --container`.
     pub(super) as_container: bool,
-    /// The command can print CSV.
+    /// Whether the command supports CSV output.
     pub(super) lists: bool,
 }
 
 impl Flags {
-    /// Refuses `-o json` and `-o csv` for a command that has no such output.
+    /// Extracts the flags. Fails if `-o json` or `-o csv` is given for a command that does not support it.
     pub(super) fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        // PORTCULLIS_OUTPUT is a preference for all commands, and must not change a file.
+        // Only an explicit `-o` counts: PORTCULLIS_OUTPUT is a general preference and must not change the format of
+        // printed files.
         let typed = matches.value_source("output") == Some(ValueSource::CommandLine);
         let format = matches.get_one::<Format>("output").filter(|_| typed);
         let json = format == Some(&Format::Json);
@@ -94,13 +96,13 @@ impl Flags {
     }
 }
 
-/// `inspection release` and `inspection seize`.
+/// Arguments of `inspection release` and `inspection seize`.
 #[derive(Debug, Args)]
 struct DecisionArgs {
     /// Inspection number, or container ID.
     #[arg(value_name = "ID|CONTAINER")]
     target: String,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Emergency: decide without a second officer; see `inspection adjudicate --help`. Raises an alarm.
@@ -128,7 +130,7 @@ pub(super) fn add(root: clap::Command) -> clap::Command {
     let as_container = flag(
         "as_container",
         "container",
-        "Treat the ID as a container's, even if it has only digits",
+        "Treat the ID as a container ID, even if it has only digits",
     );
     let toml = flag("toml", "toml", "Print TOML on a terminal, too");
     let root = root
@@ -167,7 +169,7 @@ fn with_aliases(command: clap::Command) -> clap::Command {
     command.mut_subcommands(with_aliases)
 }
 
-/// The command that a shortcut stands for; none if no shortcut was typed.
+/// Expands a shortcut to its full command. Returns `None` if the command is not a shortcut.
 pub(super) fn expand(matches: &ArgMatches) -> Result<Option<ClientCommand>, clap::Error> {
     let decide = |ruling, matches: &ArgMatches| {
         DecisionArgs::from_arg_matches(matches).map(|args| InspectionCommand::Adjudicate {

@@ -1,10 +1,10 @@
-//! The lag of standbys, for `cluster status`, `cluster wait` and `doctor`.
+//! Evaluates and formats the replication lag of standbys, for `cluster status`, `cluster wait` and `doctor`.
 
 use portcullis_proto::v1;
 
 use crate::duration::format_duration;
 
-/// A standby that lags more degrades the cluster, milliseconds.
+/// The cluster is reported as degraded if a standby's lag exceeds this limit.
 pub(super) const LAG_MAX_MS: u64 = 30_000;
 
 fn parts(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
@@ -15,7 +15,7 @@ fn parts(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
     ]
 }
 
-/// Whether a node is a standby that may lack data older than `max_ms`.
+/// Returns whether `node` is a standby whose lag for any kind of data is unknown or exceeds `max_ms`.
 pub(super) fn lags(node: &v1::Node, max_ms: u64) -> bool {
     node.standby
         .into_iter()
@@ -23,7 +23,8 @@ pub(super) fn lags(node: &v1::Node, max_ms: u64) -> bool {
         .any(|(_, ms)| ms.is_none_or(|ms| ms > max_ms))
 }
 
-/// The kinds of data that are known to be far behind the standby's own log.
+/// Returns the kinds of data that trail the standby's own log by more than `LAG_MAX_MS`, or were never fully copied.
+/// The result is empty if the log's lag is unknown.
 pub(super) fn behind_the_log(lag: v1::StandbyLag) -> Vec<&'static str> {
     let is_behind = |ms: Option<u64>| {
         lag.log_ms
@@ -35,7 +36,7 @@ pub(super) fn behind_the_log(lag: v1::StandbyLag) -> Vec<&'static str> {
         .collect()
 }
 
-/// The lag of each standby in one line; empty without one.
+/// Formats the lag of all standbys on one line, which is empty if there are no standbys.
 pub(super) fn in_words(nodes: &[v1::Node]) -> String {
     let describe = |node: &v1::Node| {
         let unknown = if node.up { "still copying" } else { "unknown" };

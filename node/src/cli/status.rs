@@ -1,4 +1,4 @@
-//! `portcullis cluster status`: the cluster as one node sees it, and whether it is healthy.
+//! `portcullis cluster status`: prints one node's view of the cluster and assesses the cluster's health.
 
 use std::collections::BTreeMap;
 
@@ -19,16 +19,16 @@ use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
 use crate::personal_copies;
 
-/// How the names of the alarms about lost readings and lost personal records begin.
+/// Name prefixes of the alarms for lost readings and lost personal records.
 const LOST_READINGS: &str = "lost:";
 pub(super) const LOST_PERSONAL: &str = "lost-personal:";
 
-/// The state of the data outside the Raft log.
+/// Replication status of the data stored outside the Raft log.
 #[derive(Default)]
 struct Data {
     readings: String,
     personal: String,
-    /// Each degrades the cluster.
+    /// Any problem listed here marks the cluster as degraded.
     troubles: Vec<String>,
 }
 
@@ -85,12 +85,13 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
     Ok(exit)
 }
 
-/// What to do about a loss, if there is one.
+/// Returns a message with advice on `count` lost items, or `None` if `count` is 0.
 pub(super) fn loss(count: u64, what: &str) -> Option<String> {
     (count > 0).then(|| format!("{count} {what} are lost: run `cluster import`, or acknowledge the alarm"))
 }
 
-/// The part of a loss that nobody has acknowledged. `alarm` is how the name of its alarm begins.
+/// Returns the number of lost items, or 0 if the loss has been acknowledged. `alarm_prefix` selects the kind of alarm,
+/// and `complete` is whether `lost_count` covers all nodes.
 pub(super) async fn open_loss(
     cluster: &Cluster,
     status: &v1::GetStatusResponse,
@@ -105,7 +106,8 @@ pub(super) async fn open_loss(
     unacknowledged_loss(counted, complete, &alarms)
 }
 
-/// The alarms of one kind, each with its count. Empty if they cannot be listed.
+/// Fetches the alarms whose names start with `prefix`, each with the loss count from its name. Returns an empty list on
+/// error.
 async fn loss_alarms(cluster: &Cluster, prefix: &str) -> Vec<(u64, v1::Alarm)> {
     let request = v1::ListAlarmsRequest {
         with_shelved: true,
@@ -120,7 +122,7 @@ async fn loss_alarms(cluster: &Cluster, prefix: &str) -> Vec<(u64, v1::Alarm)> {
     alarms.into_iter().filter_map(with_count).collect()
 }
 
-/// The most lost readings whose alarm somebody has acknowledged.
+/// Returns the highest count of lost readings among the acknowledged alarms.
 pub(super) async fn acknowledged_loss(cluster: &Cluster) -> Option<u64> {
     most_acknowledged(&loss_alarms(cluster, LOST_READINGS).await)
 }
@@ -133,7 +135,8 @@ fn most_acknowledged(alarms: &[(u64, v1::Alarm)]) -> Option<u64> {
         .max()
 }
 
-/// The loss that nobody has acknowledged. An incomplete count may lack the node that knows of a loss, so an open alarm counts, too.
+/// Computes the unacknowledged loss. An incomplete count may omit the node that detected a loss, so open alarms are
+/// then considered too.
 fn unacknowledged_loss(counted: u64, complete: bool, alarms: &[(u64, v1::Alarm)]) -> u64 {
     let is_open = |alarm: &v1::Alarm| alarm.acknowledged.is_none() && alarm.returned_at_ms.is_none();
     let open = alarms
@@ -152,7 +155,7 @@ fn word(health: Exit) -> &'static str {
     }
 }
 
-/// How the cluster is, and what is wrong with it, beginning with the troubles of its `data`.
+/// Returns the cluster's health as an exit code, and its problems, which include `data_problems`.
 fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>) {
     let mut exit = if data.is_empty() { Exit::Ok } else { Exit::Degraded };
     let mut troubles = data.to_vec();
@@ -163,7 +166,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
     }
     for node in &status.nodes {
         if node.leaving {
-            // It is on its way out, up or not.
+            // A node that is leaving the cluster may be down.
         } else if !node.up {
             exit = Exit::Degraded;
             troubles.push(format!("node-{} is down", node.id));
@@ -188,7 +191,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
             troubles.extend(doubts);
         }
     }
-    // Replicas of the same size have the same root, or somebody's log is not the log.
+    // Logs of the same size must have the same Merkle root; otherwise the replicas have diverged.
     let mut roots: BTreeMap<u64, &v1::Node> = BTreeMap::new();
     for node in status
         .nodes
@@ -216,7 +219,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
     (exit, troubles)
 }
 
-/// What is wrong with a node that works.
+/// Returns a node's non-fatal problems: store faults, clock skew, a wrong address, standby lag and low disk space.
 fn doubts(node: &v1::Node) -> Vec<String> {
     let mut doubts = Vec::from_iter(node.store_faults.iter().map(|fault| fault.description.clone()));
     let clock = node.clock_error_ms.unwrap_or(0);
@@ -247,7 +250,7 @@ fn doubts(node: &v1::Node) -> Vec<String> {
     doubts
 }
 
-/// How far a clock is off.
+/// Formats clock skew for a sentence, such as "2.0 s behind".
 fn off(ms: i64) -> String {
     let span = format_duration(ms.unsigned_abs());
     match ms {
@@ -256,7 +259,7 @@ fn off(ms: i64) -> String {
     }
 }
 
-/// The same for a column.
+/// Formats clock skew for a table cell, such as "-2.0 s".
 fn signed(ms: i64) -> String {
     let sign = match ms {
         0 => "",
@@ -388,7 +391,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
     format!("{facts}\n\n{nodes}\n{actors}")
 }
 
-/// Whether a node is in service.
+/// Returns the label for a node's `STATE` column.
 pub(super) fn state(node: &v1::Node) -> &'static str {
     match node {
         node if node.leaving => "leaving",
@@ -399,7 +402,7 @@ pub(super) fn state(node: &v1::Node) -> &'static str {
     }
 }
 
-/// Where actors run; fusion shards one by one only if `all` are wanted.
+/// Renders the actor placements. Fusion shards are grouped by node unless `all` is set.
 fn actors(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("ACTOR"),
@@ -443,7 +446,7 @@ fn actors(placements: &[v1::ActorPlacement], all: bool, layout: Layout) -> Strin
     layout.table(&COLUMNS, rows)
 }
 
-/// Thousandths as a decimal number.
+/// Formats thousandths as a decimal number without trailing zeros.
 fn permille(value: u32) -> String {
     let text = format!("{}.{:03}", value / 1000, value % 1000);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
@@ -640,7 +643,7 @@ Actors (--placements lists each fusion shard)
                 vec!["the logs of node-1 and node-2 differ at 77 entries".to_owned()]
             )
         );
-        // At another size another root is right.
+        // Logs of different sizes are expected to have different roots.
         differing.nodes[1].log_size = 76;
         assert_eq!(health(&differing, &[]).0, Exit::Ok);
     }

@@ -1,9 +1,9 @@
-//! Words that people try as commands, such as `alarms` or `case 41`. They are replaced before the command line is parsed, so they
-//! add nothing to the help.
+//! Synonyms for commands, such as `alarms` or `case 41`. They are replaced before the command line is parsed, so they
+//! do not appear in the help.
 
 use std::ffi::OsString;
 
-/// Another name of a group of commands, the group, and the subcommand that applies if none follows.
+/// Synonyms for command groups, as `(synonym, group, default subcommand)`.
 const GROUPS: [(&str, &str, &str); 17] = [
     ("alarms", "alarm", "ls"),
     ("approval", "approvals", "ls"),
@@ -24,7 +24,7 @@ const GROUPS: [(&str, &str, &str); 17] = [
     ("webhooks", "webhook", "ls"),
 ];
 
-/// A word, and the one command that it stands for.
+/// Synonyms for single commands, as `(synonym, group, subcommand)`.
 const COMMANDS: [(&str, &str, &str); 12] = [
     ("ack", "alarm", "ack"),
     ("approve", "approvals", "approve"),
@@ -40,7 +40,7 @@ const COMMANDS: [(&str, &str, &str); 12] = [
     ("seize", "inspection", "seize"),
 ];
 
-/// The command line, which begins with the program's name, with a synonym replaced by its command.
+/// Replaces a synonym in `line` with its command. `line[0]` is the name of the binary.
 pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsString> {
     let Some(at) = next_word(&line, 1) else { return line };
     let find = |table: &[(&'static str, &'static str, &'static str)]| {
@@ -72,13 +72,14 @@ const SENDING_FILES: &str = "each kind of file has its own command:
 In the console, a clerk sends lists, scans and lists of gate-outs on the page Uploads.
 ";
 
-/// The usage error for a word that could mean several commands.
+/// Returns a usage error if the command is `import` or `upload`, which could mean several commands.
 pub(super) fn ambiguous(line: &[OsString]) -> Option<clap::Error> {
     matches!(line[next_word(line, 1)?].to_str()?, "import" | "upload")
         .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, SENDING_FILES))
 }
 
-/// Skips global options, all of which take a value.
+/// Returns the position of the first non-option argument at or after `index`. All global options take a value, which is
+/// skipped too.
 fn next_word(line: &[OsString], mut at: usize) -> Option<usize> {
     loop {
         at += match line.get(at)?.to_str()? {

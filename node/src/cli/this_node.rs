@@ -1,4 +1,4 @@
-//! The node of this machine, for commands that take its configuration instead of an endpoint and an identity.
+//! Connects to the local node, for commands that take its configuration file instead of an endpoint and an identity.
 
 use std::path::Path;
 
@@ -21,14 +21,15 @@ pub(super) fn load(file: &Path) -> Result<NodeConfig, Failure> {
     Ok(config)
 }
 
-/// Where other nodes reach it.
+/// Returns the address at which other nodes reach this node.
 pub(super) fn address(config: &NodeConfig) -> String {
     config
         .address_of(config.node.id)
         .map_or_else(|| config.node.listen.to_string(), ToString::to_string)
 }
 
-/// The cluster: through this node and those that it knows, unless there is no configuration or `--endpoint` names others.
+/// Returns a client for this node and its configured peers. Uses the global options instead if there is no
+/// configuration or `--endpoint` is given.
 pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Result<Cluster, Failure> {
     let Some(config) = config.filter(|_| !global.endpoints_given) else {
         return global.cluster();
@@ -36,7 +37,7 @@ pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Re
     Cluster::new(&endpoints(config), global.timeout)
 }
 
-/// The addresses of this node and of those that its configuration names.
+/// Returns this node's address, followed by the peer and join addresses in its configuration.
 pub(super) fn endpoints(config: &NodeConfig) -> Vec<String> {
     let others = config.others().map(|peer| &peer.address).chain(&config.cluster.join);
     std::iter::once(address(config))

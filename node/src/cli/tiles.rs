@@ -1,4 +1,4 @@
-//! `portcullis log tiles`: the log as the static files of c2sp.org/tlog-tiles.
+//! `portcullis log tiles`: exports the decision log as static files in the c2sp.org/tlog-tiles format.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -16,8 +16,8 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// Brings a directory up to the current head. The checkpoint is written last, so readers never see one without its tiles, and an
-/// interrupted run is simply repeated.
+/// Updates `directory` to the current log head. The checkpoint is written last, so readers never see a checkpoint
+/// without its tiles, and an interrupted run can be retried.
 pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Path) -> Result<Exit, Failure> {
     let checkpoint_file = directory.join("checkpoint");
     let earlier = checkpoint_file
@@ -33,7 +33,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     }
     let before = tiler.size();
     let cannot_write = |error: io::Error| files::failure(directory, format!("cannot write to the directory: {error}"));
-    // The entries say why containers were selected.
+    // Restrict access, because the entries reveal why containers were selected.
     let mut private = DirBuilder::new();
     private
         .recursive(true)
@@ -57,7 +57,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
         }
     }
     if (tiler.size(), tiler.root()) != (head.size, head.root) {
-        let why = "the entries that the node sent do not have the root of its checkpoint";
+        let why = "the entries that the node sent do not match the root of its checkpoint";
         return Err(Failure::new(Exit::VerificationFailed, why).next("compare with other nodes: --endpoint HOST:PORT"));
     }
     let finish = || {
@@ -73,7 +73,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, directory: &Pa
     for tile in Tile::partial(before) {
         let full = directory.join(Tile { width: WIDTH, ..tile }.path());
         if full.exists() {
-            // Superseded partial tiles only take room.
+            // Best effort: superseded partial tiles only waste disk space.
             let _ = fs::remove_dir_all(full.with_extension("p"));
         }
     }
@@ -100,11 +100,10 @@ fn resume(directory: &Path, earlier: &Checkpoint) -> Result<Tiler, Failure> {
     let tiler = Tiler::resume(earlier.size, &contents).map_err(|error: Error| damaged(error.to_string()))?;
     match tiler.root() == earlier.root {
         true => Ok(tiler),
-        false => Err(damaged("its tiles do not have the root of its checkpoint".to_owned())),
+        false => Err(damaged("its tiles do not match the root of its checkpoint".to_owned())),
     }
 }
 
-/// Writes a file atomically.
 fn replace(file: &Path, content: &[u8]) -> io::Result<()> {
     file.parent().map(fs::create_dir_all).transpose()?;
     let temporary = file.with_extension(format!("tmp{}", std::process::id()));

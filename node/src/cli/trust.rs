@@ -1,4 +1,4 @@
-//! What commands that verify the log share: the trusted keys on the command line, and checkpoints from files and from the cluster.
+//! Helpers for commands that verify the log: parses trusted keys, and loads checkpoints from files or from the cluster.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -16,19 +16,19 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::remark;
 
-/// What to say when a check had nothing to trust.
+/// Printed when a file was verified without a trusted key or root.
 pub(super) const UNTRUSTED: &str = "Nothing was checked against a key or root that you trust, so this proves nothing about the \
                                     port's log: anybody can make a file that passes.";
-/// Far above the largest receipt or key chain.
+/// Input size limit, well above the largest receipt or key chain.
 const FILE_MAX: u64 = 8 << 20;
 
 /// The keys that a verifier trusts.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct TrustArgs {
-    /// Trusted key of the log, or a file with one on each line, from `log key`. Repeatable.
+    /// Trusted log key from `log key`, or a file with one key per line. Repeatable.
     #[arg(long, value_name = "KEY|FILE")]
     key: Vec<String>,
-    /// Key of a witness that must have cosigned, or a file of them. Repeatable.
+    /// Key of a witness that must have cosigned, or a file with one key per line. Repeatable.
     #[arg(long, value_name = "KEY|FILE", requires = "key")]
     witness: Vec<String>,
     /// How many of these witnesses must have cosigned; all by default.
@@ -37,7 +37,7 @@ pub struct TrustArgs {
 }
 
 impl TrustArgs {
-    /// None without `--key`.
+    /// Loads the trusted keys. Returns `None` if `--key` was not given.
     pub(super) fn load(&self) -> Result<Option<Trust>, Failure> {
         let trust = Trust {
             keys: read_keys("--key", &self.key, KeyKind::Log)?,
@@ -53,7 +53,7 @@ impl TrustArgs {
     }
 }
 
-/// The distinct keys in the values of an option, each of which is a key or a file of keys.
+/// Parses and deduplicates the keys given for `option`. Each value is a key or the path of a key file.
 pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Result<Vec<VerifierKey>, Failure> {
     let mut keys = Vec::new();
     for value in values {
@@ -87,7 +87,8 @@ pub(super) fn read_keys(option: &str, values: &[String], kind: KeyKind) -> Resul
     Ok(keys)
 }
 
-/// A small text file as it was signed, whatever an editor or a mail did to its encoding and line endings.
+/// Reads a small text file and normalises its encoding and line endings, so that signatures still verify after an
+/// editor or mail client has changed them.
 pub(super) fn read(file: &Path) -> Result<String, Failure> {
     let mut bytes = Vec::new();
     File::open(file)
@@ -96,25 +97,26 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
     if bytes.len() as u64 > FILE_MAX {
         return Err(files::failure(
             file,
-            "it is larger than 8 MiB, so it is no proof, checkpoint or key",
+            "it is larger than 8 MiB, so it is not a proof, checkpoint or key",
         ));
     }
     let text = text_file::decode(&bytes).map_err(|error| files::failure(file, error.to_string()))?;
     Ok(text.trim().replace("\r\n", "\n") + "\n")
 }
 
-/// The text of `file` in one of the log's formats.
+/// Parses `text` as a checkpoint, proof or other log format. `file` is used in error messages.
 pub(super) fn parse<T: FromStr<Err = Error>>(file: &Path, text: &str) -> Result<T, Failure> {
     text.parse()
         .map_err(|error: Error| files::failure(file, error.to_string()))
 }
 
-/// A checkpoint from a file. Its signatures are not verified.
+/// Reads a checkpoint from a file without verifying its signatures.
 pub(super) fn read_checkpoint(file: &Path) -> Result<SignedCheckpoint, Failure> {
     parse(file, &read(file)?)
 }
 
-/// A checkpoint of the current head, not verified. Warns about each witness that was asked and did not cosign.
+/// Fetches a checkpoint of the current head without verifying it. Prints a warning for each witness that failed to
+/// cosign.
 pub(super) async fn fetch_checkpoint(
     cluster: &Cluster,
     cosigned: bool,
@@ -129,7 +131,7 @@ pub(super) async fn fetch_checkpoint(
     ))
 }
 
-/// The consistency proof between two sizes, not verified.
+/// Fetches the consistency proof between two log sizes without verifying it.
 pub(super) async fn fetch_consistency(cluster: &Cluster, old: u64, new: u64) -> Result<Vec<Digest>, Failure> {
     let request = v1::GetConsistencyProofRequest {
         old_size: old,
@@ -139,7 +141,7 @@ pub(super) async fn fetch_consistency(cluster: &Cluster, old: u64, new: u64) -> 
     response.hashes.iter().map(|hash| digest(hash)).collect()
 }
 
-/// A hash in a response.
+/// Converts a hash from a response to a `Digest`, checking its length.
 pub(super) fn digest(bytes: &[u8]) -> Result<Digest, Failure> {
     let hash = bytes.try_into().map(Digest);
     hash.map_err(|_| {
@@ -184,7 +186,7 @@ pub(super) fn check_extension(
     })
 }
 
-/// A check that failed.
+/// Converts a verification error to a failure with a suggested next step.
 pub(super) fn rejected(error: Error) -> Failure {
     let next = match error {
         Error::UntrustedKey { .. } => {

@@ -1,4 +1,4 @@
-//! `portcullis cluster upgrade`: how far a cluster is with an upgrade, and its last step.
+//! `portcullis cluster upgrade`: shows the progress of an upgrade and activates the new cluster version.
 
 use clap::Subcommand;
 use portcullis_domain::version::Version;
@@ -13,7 +13,7 @@ use crate::failure::{Exit, Failure, plain};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 
-/// `portcullis cluster upgrade`.
+/// Subcommands of `portcullis cluster upgrade`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum UpgradeCommand {
     /// Show the active cluster version, and the nodes that do not support the newest one yet.
@@ -35,14 +35,14 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Upgrade
     }
 }
 
-/// Where a cluster stands between two versions.
+/// The progress of a cluster version upgrade.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
-    /// The newest version that the answering node knows is active.
+    /// The newest version that the responding node supports is active.
     Finished,
-    /// Every member knows it.
+    /// All members support the newest version, but it is not active yet.
     Ready,
-    /// Some do not.
+    /// Some members do not support the newest version.
     Waiting,
 }
 
@@ -64,10 +64,10 @@ impl Progress {
     }
 }
 
-/// For `cluster status`: what to do when everything is ready, else nothing.
+/// Returns a hint for `cluster status` if the upgrade can be finished, otherwise an empty string.
 pub(super) fn ready(status: &v1::GetStatusResponse) -> String {
     match &status.upgrade {
-        // Before it is founded, there is nothing to upgrade.
+        // Version 0 means that the cluster has not been bootstrapped yet.
         Some(upgrade) if status.cluster_version > 0 && Progress::of(status, upgrade) == Progress::Ready => {
             format!("to version {} can be finished: {FINISH}", upgrade.newest_version)
         }
@@ -148,7 +148,7 @@ async fn finish(cluster: &Cluster, output: &mut Output, options: &RequestOptions
     };
     let finished = cluster.ask(&request).await?;
     let version = finished.cluster_version;
-    // A node activates the newest version that it knows itself.
+    // The responding node activates the newest version that it supports, which may be older than this binary's.
     if version < Version::NEWEST.number() {
         let what = format!(
             "The upgrade to cluster version {} is not finished: the responding node supports versions up to {version} only",

@@ -1,4 +1,4 @@
-//! `portcullis user`: local accounts.
+//! `portcullis user`: manages local accounts.
 
 use portcullis_domain::access::{Name, Role};
 use portcullis_proto::v1;
@@ -16,7 +16,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// `portcullis user`.
+/// Subcommands of `portcullis user`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum UserCommand {
     /// Invite a person. Prints a single-use link, with which they choose a password and a second factor.
@@ -37,14 +37,15 @@ pub enum UserCommand {
     Ls,
     /// Disable a person's password and second factor, log them out, and print a new invitation.
     ///
-    /// The account then needs a confirmation. If no administrator can log in, root on a node resets one. Unless `setup`
-    /// installed the node, root gives its certificate as --identity.
+    /// The account must then be confirmed again. If no administrator can log in, reset an administrator as root on a
+    /// node. Pass the node's certificate as --identity, unless `setup` installed the node.
     #[command(after_help = "Examples:\n  portcullis user reset ana")]
     Reset(UserInvitationArgs),
-    /// Confirm that an account is in its owner's hands, so that it counts as a separate person in four-eyes rules.
+    /// Confirm that an account is controlled by its owner, so that it counts as a separate person in four-eyes rules.
     ///
-    /// This takes a confirmed officer who had no part in the invitation, reset or promotion. If there is none, root on a
-    /// node confirms, which raises an alarm. Unless `setup` installed the node, root gives its certificate as --identity.
+    /// Requires a confirmed officer who was not involved in the invitation, reset or promotion. If there is no such
+    /// officer, confirm as root on a node, which raises an alarm. Pass the node's certificate as --identity, unless
+    /// `setup` installed the node.
     #[command(after_help = "Examples:\n  portcullis user confirm ben --reason \"saw him log in\"")]
     Confirm(UserChangeArgs),
     /// Remove an account with its roles and sessions.
@@ -61,7 +62,7 @@ pub struct UserInvitationArgs {
     /// Public URL of the web console if it differs from the endpoint, such as `https://customs.port.example`.
     #[arg(long, value_name = "URL", value_parser = parse_base_url)]
     base_url: Option<String>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long, default_value = "invited from the command line")]
     reason: String,
     /// Request options.
@@ -69,13 +70,13 @@ pub struct UserInvitationArgs {
     options: RequestOptions,
 }
 
-/// The arguments of a confirmation or a removal.
+/// Arguments of `user confirm` and `user remove`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct UserChangeArgs {
     /// User name, such as ana or person/ana.
     #[arg(value_parser = parse_user_name)]
     name: Name,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.

@@ -1,4 +1,4 @@
-//! `portcullis vessel`.
+//! `portcullis vessel`: lists, shows, moves and cancels vessel calls.
 
 mod change;
 
@@ -13,12 +13,12 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
-/// The most containers of one request.
+/// Maximum number of containers fetched per request.
 const PAGE: u32 = 500;
-/// The most calls that an error names.
+/// Maximum number of vessel calls suggested when a query is ambiguous.
 const NAMED_MAX: usize = 10;
 
-/// `portcullis vessel`.
+/// Subcommands of `portcullis vessel`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum VesselCommand {
     /// List the vessel calls that have open inspections, earliest first.
@@ -43,19 +43,19 @@ Examples:
         #[arg(long)]
         terminal: Option<String>,
     },
-    /// Move the containers that a call still expects to another terminal, with their holds and controls.
+    /// Move a call's expected containers to another terminal, with their holds and controls.
     #[command(after_help = "\
 Example:
   portcullis vessel move \"Nordic Star 042W\" --to T2 --reason \"berth closed\"")]
     Move {
-        /// Terminal where it calls instead.
+        /// Terminal where the vessel now calls.
         #[arg(long, value_name = "TERMINAL")]
         to: String,
         /// The call and the reason.
         #[command(flatten)]
         change: CallChangeArgs,
     },
-    /// Withdraw the containers that a call still expects, because the vessel omits the port.
+    /// Withdraw a call's expected containers, because the vessel omits the port.
     #[command(after_help = "\
 Example:
   portcullis vessel cancel \"Nordic Star 042W\" --reason \"port omitted\"")]

@@ -1,4 +1,5 @@
-//! `portcullis inspection arrive`, `permit`, `cancel-permit` and `close`, and the collector of an exit.
+//! `portcullis inspection arrive`, `permit`, `cancel-permit` and `close`, and the haulier, vehicle and driver options
+//! of `inspection exit`.
 
 use clap::{Args, Subcommand, ValueEnum};
 use portcullis_domain::visit::TRANSIT_MAX_MS;
@@ -23,10 +24,10 @@ Example:
     Arrive {
         /// Container ID.
         container: String,
-        /// Its terminal, or the destination of its permit to move.
+        /// The container's terminal, or the destination of its permit to move.
         #[arg(long)]
         terminal: String,
-        /// It was discharged from a vessel. By default it came in through a gate.
+        /// The container was discharged from a vessel. The default is arrival through a gate.
         #[arg(long)]
         discharge: bool,
         /// Request options.
@@ -41,16 +42,16 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Terminal or scanner site that has to report its arrival.
+        /// Destination terminal or scanner site, which must report the arrival.
         #[arg(long, value_name = "TERMINAL")]
         to: String,
         /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
         #[arg(long, value_name = "TIME", value_parser = transit_time)]
         within: u64,
-        /// The permit also covers the way back.
+        /// The permit also covers the return trip.
         #[arg(long = "return")]
         returns: bool,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -62,7 +63,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -80,7 +81,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options; the principal is the officer.
@@ -89,10 +90,11 @@ Example:
     },
 }
 
-/// Who collected a container.
+/// The haulier, vehicle and driver that collected a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct CollectorArgs {
-    /// Company that collected it. Haulier, plate and driver are screened, and kept in the personal data store.
+    /// Company that collected the container. Haulier, plate and driver are screened, and saved in the personal data
+    /// store.
     #[arg(long, value_name = "NAME")]
     haulier: Option<String>,
     /// Plate of the vehicle.
@@ -113,7 +115,7 @@ enum IdentityCheck {
 }
 
 impl CollectorArgs {
-    /// An exit with only these fields.
+    /// Builds an exit request with only the collector's fields set.
     pub(super) fn into_request(self) -> v1::RecordExitRequest {
         v1::RecordExitRequest {
             haulier: self.haulier.unwrap_or_default(),
@@ -125,7 +127,7 @@ impl CollectorArgs {
     }
 }
 
-/// A bare number is refused: `--within 4` would mean seconds.
+/// Parses a transit time into milliseconds. The unit is required, because `--within 4` would otherwise mean 4 seconds.
 pub(super) fn transit_time(text: &str) -> Result<u64, String> {
     let ms =
         crate::duration::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
@@ -226,7 +228,7 @@ async fn arrive(
     report(output, arrived.applied, &context, more, &done)
 }
 
-/// Names the option in place of the request's field.
+/// Replaces the API field name in a failure with the corresponding command-line option.
 pub(super) fn with_option(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("origin") => "--from",

@@ -1,4 +1,4 @@
-//! `portcullis cluster wait`: the gate between two steps of a rolling upgrade.
+//! `portcullis cluster wait`: blocks until it is safe to stop the next node in a rolling upgrade.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -19,13 +19,13 @@ use crate::personal_copies;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// `portcullis cluster wait`.
+/// Arguments of `portcullis cluster wait`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct WaitArgs {
     /// Also wait until this node is a member. A standby is waited for only if it is named here. Repeatable.
     #[arg(long = "node", value_name = "ID")]
     nodes: Vec<NodeId>,
-    /// Also wait until those nodes, or without --node all nodes, run this version, 0.3.0 or later.
+    /// Also wait until the nodes given by --node (by default all nodes) run this version, which must be 0.3.0 or later.
     #[arg(long, value_name = "VERSION")]
     runs: Option<String>,
     /// Read the endpoint and identity from this node configuration file.
@@ -34,13 +34,15 @@ pub struct WaitArgs {
 }
 
 impl WaitArgs {
-    /// A standby that is down must not block work at the main site.
+    /// Returns whether to wait for `node`. Standbys are skipped unless named, so that a failed standby cannot block
+    /// work at the main site.
     fn awaits(&self, node: &v1::Node) -> bool {
         !node.leaving && (node.standby.is_none() || self.nodes.contains(&NodeId(node.id)))
     }
 }
 
-/// What every node has to reach, and since when.
+/// The command number that every node must have applied, and the time since the wait began. Older heartbeats do not
+/// count.
 #[derive(Debug, Clone, Copy)]
 struct Mark {
     applied: u64,
@@ -71,7 +73,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                 );
                 if reasons.is_empty() {
                     let missing = timeout_at(end, missing_copies(&cluster, &status)).await;
-                    // A count that the timeout interrupts says less than the one before.
+                    // If the count times out, keep the previous result, which is more informative.
                     lacking = missing.unwrap_or(lacking);
                     reasons.clone_from(&lacking);
                 }
@@ -86,13 +88,14 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                     )?;
                     return Ok(Exit::Ok);
                 }
-                // A node of 0.2.0 reports nobody's version, so ask the next.
+                // A 0.2.0 node does not report binary versions, so try the next endpoint.
                 if asking.endpoints.len() > 1 && status.nodes.iter().all(|node| node.program_version.is_empty()) {
                     asking.endpoints.rotate_left(1);
                     cluster = this_node::cluster(&asking, config.as_ref())?;
                 }
             }
-            // A new cluster has no roles for a moment, and a node that starts does not listen yet.
+            // Retry all but usage errors: a new cluster briefly has no roles, and a starting node may not be listening
+            // yet.
             Ok(Err(failure)) if failure.exit == Exit::Usage => return Err(failure),
             Ok(Err(failure)) => reasons = vec![failure.what],
             Err(_) => break,
@@ -108,7 +111,8 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
         .next("do not stop another node; check the logs of these nodes, or wait longer with --timeout"))
 }
 
-/// The raw readings and personal records that the nodes still have to copy, and a loss that nobody has acknowledged.
+/// Describes the raw readings and personal records that are not yet replicated, and any unacknowledged loss of personal
+/// records.
 async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Vec<String> {
     let (copies, personal) = futures::join!(readings::count_copies(cluster), personal_copies::of(cluster));
     let unsettled = match copies {
@@ -128,7 +132,8 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
             };
             let gaps = personal_copies::gaps(&personal).filter(|(node, _)| stays(*node));
             reasons.extend(gaps.map(|(_, gap)| gap));
-            // Before there is an alarm to acknowledge, a loss would block the upgrade that brings it.
+            // Older cluster versions have no alarm to acknowledge, so a loss would block the upgrade that introduces
+            // the alarm.
             if status.cluster_version >= AlarmKey::LostPersonal(0).since().number() {
                 let lost = open_loss(cluster, status, LOST_PERSONAL, personal.lost, true).await;
                 reasons.extend(loss(lost, "personal records"));
@@ -145,7 +150,7 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
     reasons
 }
 
-/// Why it is not safe yet to stop the next node.
+/// Returns the reasons why it is not yet safe to stop the next node.
 fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec<String> {
     let mut reasons = Vec::new();
     if !status.has_quorum || status.leader.is_none() {
@@ -173,7 +178,7 @@ fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec
             _ if !node.not_ready.is_empty() => format!("is not ready: {}", node.not_ready),
             _ if node.applied_command < mark.applied.max(1) => "has not caught up".to_owned(),
             _ if standby::lags(node, mark.age.as_millis() as u64) => "is still copying data".to_owned(),
-            _ if node.voter && node.standby.is_some() => "still has its vote".to_owned(),
+            _ if node.voter && node.standby.is_some() => "is still a voter".to_owned(),
             _ if !node.voter && node.standby.is_none() => "is not a voter yet".to_owned(),
             Some(wanted) => format!("does not run {wanted}"),
             None => continue,

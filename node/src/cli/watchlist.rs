@@ -1,4 +1,4 @@
-//! `portcullis watchlist`.
+//! `portcullis watchlist`: manages watch lists, checks names against them and handles hits.
 
 mod import;
 mod offline;
@@ -23,10 +23,10 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// A read right after an import or a dismissal has to show it, on whichever node.
+/// Quorum reads ensure that a preceding import or dismissal is visible on any node.
 const CONSISTENCY: i32 = v1::Consistency::Quorum as i32;
 
-/// `portcullis watchlist`.
+/// Subcommands of `portcullis watchlist`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum WatchlistCommand {
     /// Add a list to the cluster or replace its version. Every container that has not left is screened against it.
@@ -40,14 +40,14 @@ Examples:
 Example:
   portcullis watchlist ls")]
     Ls,
-    /// Stop screening against a list. Its hits stay.
+    /// Stop screening against a list. Hits are kept.
     #[command(after_help = "\
 Example:
   portcullis watchlist remove local --reason \"the operation has ended\"")]
     Remove {
         /// Name of the list.
         name: String,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -69,7 +69,7 @@ Examples:
         /// An identifier, such as a container, IMO or EORI number. Repeatable.
         #[arg(long)]
         id: Vec<String>,
-        /// The lowest score of a name hit; 0 for each list's own threshold, which is 70 for a file.
+        /// Minimum score for a name hit. 0 uses each list's own threshold, which is 70 for a file.
         #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
         threshold: u8,
     },
@@ -92,7 +92,7 @@ Example:
         inspection: String,
         /// Number of the hit, as `watchlist hits` shows it.
         hit: u32,
-        /// Reason, kept in the log without the names of the parties and of the entry.
+        /// Reason, recorded in the log without the names of the parties or of the list entry.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -197,7 +197,7 @@ pub(super) async fn run(
             };
             let response = cluster.ask(&request).await?;
             let done = match response.awaits_officer {
-                true => format!("hit {hit} of insp-{inspection} stands until a second officer dismisses it, too"),
+                true => format!("hit {hit} of insp-{inspection} stays open until a second officer dismisses it"),
                 false => format!("hit {hit} of insp-{inspection} is dismissed; this does not release the container"),
             };
             let more = json!({ "inspection": inspection, "hit": hit, "awaits_officer": response.awaits_officer });
@@ -258,7 +258,7 @@ async fn check(cluster: &Cluster, output: &mut Output, request: &v1::CheckNameRe
     Ok(Exit::Ok)
 }
 
-/// The number of the inspection that the user names; for a container, its latest.
+/// Resolves an inspection number or container ID to an inspection number. A container ID selects its latest inspection.
 async fn number(cluster: &Cluster, inspection: &str) -> Result<u64, Failure> {
     match inspection::target(inspection, false)? {
         Target::Inspection(number) => Ok(number),

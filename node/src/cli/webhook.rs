@@ -1,4 +1,4 @@
-//! `portcullis webhook`.
+//! `portcullis webhook`: manages the webhooks that deliver events to external systems.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
 
-/// `portcullis webhook`.
+/// Subcommands of `portcullis webhook`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum WebhookCommand {
     /// Add a webhook. Its URL must be on the nodes' allow list, webhooks.allow.
@@ -27,13 +27,14 @@ Example:
         name: String,
         /// The receiver's endpoint.
         url: String,
-        /// The name whose roles and terminals decide what is delivered, such as system/tos-1. Required in a cluster with TLS.
+        /// Identity whose roles and terminals determine which events are delivered, such as system/tos-1. Required in a
+        /// cluster with TLS.
         #[arg(long, value_name = "NAME")]
         subscriber: Option<String>,
         /// Only events of this kind; clearance_changed means all holds and releases. Repeatable.
         #[arg(long)]
         kind: Vec<String>,
-        /// Start at this log entry; with the next event by default.
+        /// Log entry to start at; by default the next event.
         #[arg(long, value_name = "ENTRY")]
         from: Option<u64>,
         /// The secret.
@@ -53,7 +54,7 @@ Example:
         /// Name of the webhook.
         name: String,
     },
-    /// Deliver events again under their old ids, or resume a suspended webhook. No event is ever skipped.
+    /// Redeliver events with their original IDs, or resume a suspended webhook. No event is ever skipped.
     #[command(after_help = "\
 Examples:
   portcullis webhook replay tos --from 5200
@@ -61,7 +62,7 @@ Examples:
     Replay {
         /// Name of the webhook.
         name: String,
-        /// Go back to this log entry; to the committed cursor by default, or if that is earlier.
+        /// Log entry to rewind to. If omitted or later than the committed cursor, the cursor is used.
         #[arg(long, value_name = "ENTRY")]
         from: Option<u64>,
         /// Request options.
@@ -76,7 +77,7 @@ Examples:
     Rotate {
         /// Name of the webhook.
         name: String,
-        /// For how long the old secret also signs. Use 0 if it has leaked.
+        /// Hours for which deliveries are also signed with the old secret. Use 0 if it has leaked.
         #[arg(long, value_name = "HOURS", default_value_t = 24, value_parser = clap::value_parser!(u64).range(..=720))]
         overlap_hours: u64,
         /// The new secret.
@@ -99,7 +100,7 @@ Example:
     },
 }
 
-/// Where a secret comes from.
+/// The source of a webhook's signing secret.
 #[derive(Debug, Clone, Args)]
 pub struct SecretOption {
     /// File with the secret: whsec_ and the base64 of 24 to 64 random bytes. By default one is generated and printed once.
@@ -122,7 +123,7 @@ impl SecretOption {
         ))
     }
 
-    /// Ends a write with a secret, which is shown only if it was generated.
+    /// Prints the result of a write. The secret is included only if it was generated.
     fn report(&self, output: &mut Output, mut json: Value, done: &str, secret: &str) -> Result<Exit, Failure> {
         let generated = self.secret_file.is_none();
         if generated {
@@ -141,7 +142,8 @@ impl SecretOption {
         Ok(Exit::Ok)
     }
 
-    /// A generated secret is lost with a write whose outcome is unknown, so the usual retry does not apply.
+    /// Adjusts a failure's advice. If the outcome of the write is unknown, a generated secret is lost, so suggest a
+    /// rotation instead of a retry.
     fn explain(&self, failure: Failure) -> Failure {
         let mut failure = with_option(failure);
         if self.secret_file.is_none() && failure.exit == Exit::Unreachable {
@@ -253,7 +255,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
     }
 }
 
-/// Names the option in place of the API's field.
+/// Replaces the API field name in a failure with the corresponding command-line option.
 fn with_option(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
         Some("target.url") => "URL",
@@ -293,7 +295,7 @@ async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
     let consistency = v1::Consistency::Local.into();
     let listed = cluster.ask(&v1::ListWebhooksRequest { consistency }).await?;
     if !listed.live && !listed.webhooks.is_empty() {
-        remark("warning: the leader did not answer, so this shows the committed cursors");
+        remark("warning: the leader did not respond, so this shows the committed cursors");
     }
     output.document(
         || to_json("ListWebhooksResponse", &listed),

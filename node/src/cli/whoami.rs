@@ -1,4 +1,4 @@
-//! `portcullis whoami`.
+//! `portcullis whoami`: shows the caller's identity, roles and session expiry.
 
 use portcullis_proto::v1;
 use portcullis_wire::access::decode_role;
@@ -9,7 +9,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// The caller's login. Without TLS, its name is the one that writes would claim.
+/// Fetches the caller's login. Without TLS, the name is the unauthenticated default principal used for writes.
 pub(super) async fn login(cluster: &Cluster) -> Result<v1::GetLoginResponse, Failure> {
     let mut login = cluster.ask(&v1::GetLoginRequest::default()).await?;
     if login.name.is_empty() {

@@ -1,4 +1,4 @@
-//! The words of the contract's enums, in lower case, as everywhere else in Portcullis.
+//! Display labels for API enums and messages. Enum values are printed in lower case, as elsewhere in Portcullis.
 
 use portcullis_proto::v1;
 
@@ -8,7 +8,7 @@ fn word(name: Option<&'static str>, prefix: &str, number: i32) -> String {
     match name.and_then(|name| name.strip_prefix(prefix)) {
         Some("UNSPECIFIED") => "-".to_owned(),
         Some(name) => name.to_ascii_lowercase(),
-        // A newer node may know more words than this program.
+        // A newer node may send enum values that this binary does not have.
         None => format!("{prefix}{number}").to_ascii_lowercase(),
     }
 }
@@ -38,12 +38,13 @@ words! {
     agency_keyword Agency "AGENCY_",
 }
 
-/// An agency as `--agency` takes it. Nodes that know no agencies have only customs' holds.
+/// Formats an agency in the syntax of `--agency`. An unspecified agency means customs, because older nodes support only
+/// customs holds.
 pub(super) fn agency(number: i32) -> String {
     agency_keyword(number.max(v1::Agency::Customs as i32)).replace('_', "-")
 }
 
-/// The container of a hold, or else its bill.
+/// Formats the target of a hold: its bill of lading if it has one, otherwise its container.
 pub(super) fn hold_target(container: &str, bill: &str) -> String {
     match bill {
         "" => container.to_owned(),
@@ -51,7 +52,7 @@ pub(super) fn hold_target(container: &str, bill: &str) -> String {
     }
 }
 
-/// The vessel's name, or else its id, and the voyage.
+/// Formats a vessel call as the vessel's name (or its ID, if unnamed) and the voyage.
 pub(super) fn call(call: &v1::VesselCall) -> String {
     let vessel = if call.vessel_name.is_empty() {
         &call.vessel_id
@@ -61,12 +62,12 @@ pub(super) fn call(call: &v1::VesselCall) -> String {
     format!("{vessel} {}", call.voyage).trim().to_owned()
 }
 
-/// A party's name, address and country on one line.
+/// Formats a party's name, address and country on one line.
 pub(super) fn party(name: &str, address: &str, country: &str) -> String {
     Vec::from_iter([name, address, country].into_iter().filter(|part| !part.is_empty())).join(", ")
 }
 
-/// A modality by its `sensor_kind` field if it is custom.
+/// Returns `sensor_kind` for a custom modality, otherwise the built-in modality's label.
 pub(super) fn any_modality(number: i32, sensor_kind: &str) -> String {
     match sensor_kind {
         "" => modality(number),
@@ -74,7 +75,7 @@ pub(super) fn any_modality(number: i32, sensor_kind: &str) -> String {
     }
 }
 
-/// A family by its `custom_family` field if it is custom.
+/// Returns `custom_family` for a custom threat family, otherwise the built-in family's label.
 pub(super) fn any_family(number: i32, custom_family: &str) -> String {
     match custom_family {
         "" => family(number),
@@ -82,7 +83,8 @@ pub(super) fn any_family(number: i32, custom_family: &str) -> String {
     }
 }
 
-/// The tier of its conclusion, or that of a more suspicious scan. Nodes before 0.5.0 send only the conclusion.
+/// Returns the tier of the inspection's conclusion, or of a more suspicious scan if there is one. Nodes before 0.5.0
+/// send only the conclusion.
 pub(super) fn proposed_tier(inspection: &v1::Inspection) -> Option<String> {
     let proposed = Some(inspection.proposed_tier).filter(|tier| *tier != 0);
     proposed
@@ -90,7 +92,7 @@ pub(super) fn proposed_tier(inspection: &v1::Inspection) -> Option<String> {
         .map(tier)
 }
 
-/// Where an inspection stands, and whether it is on hold or an exercise.
+/// Formats an inspection's stage with qualifiers such as "in transit", "on hold" or "exercise".
 pub(super) fn standing(inspection: &v1::Inspection) -> String {
     let mark = if inspection.exercise.is_some() {
         ", exercise"
@@ -111,7 +113,7 @@ pub(super) fn standing(inspection: &v1::Inspection) -> String {
     format!("{}{visit}{manifest}{hold}{mark}", stage(inspection.stage))
 }
 
-/// Reads a stage as people write it.
+/// Parses a stage name, ignoring case and accepting hyphens or spaces for underscores.
 pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
     let name = format!("STAGE_{}", text.trim().to_ascii_uppercase().replace(['-', ' '], "_"));
     match v1::Stage::from_str_name(&name) {
@@ -124,12 +126,12 @@ pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
     }
 }
 
-/// A number of containers.
+/// Formats a count as "1 container" or "N containers".
 pub(super) fn containers(count: u32) -> String {
     format!("{count} container{}", if count == 1 { "" } else { "s" })
 }
 
-/// A find or a watch list.
+/// Describes the cause of a stop: a find, a watch list or an unassigned scan.
 pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
     match cause.and_then(|one| one.cause.as_ref()) {
         Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
@@ -139,7 +141,7 @@ pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
     }
 }
 
-/// Marks a drifting source in a listing. CSV keeps the released value, because scripts match it.
+/// Returns the label for a drifting source. CSV output keeps the old value, because scripts depend on it.
 pub(super) fn drift_label(layout: crate::layout::Layout) -> &'static str {
     if layout.is_csv() { "ADRIFT" } else { "DRIFTING" }
 }

@@ -27,35 +27,35 @@ use crate::output::remark;
 
 const DEFAULT_CONFIG: &str = "/etc/portcullis/node.toml";
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// Denied calls count towards a security alarm, so they are repeated slowly.
+/// Denied calls count towards a security alarm, so they are retried slowly.
 const DENIED_RETRY_INTERVAL: Duration = Duration::from_secs(60);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(6);
-/// Unchanged progress is repeated to renew the job's lease.
+/// Interval for resending unchanged progress, which renews the job's lease.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(55);
 const JOB_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// Attempts to deliver a result while the cluster is unavailable.
 const DELIVERY_ATTEMPTS: u32 = 60;
 
-/// `portcullis worker`.
+/// Arguments of `portcullis worker`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct WorkerArgs {
     /// Backup store: an existing directory, or a URL as for `cluster backup`.
     #[arg(long, value_name = "DIR|URL")]
     backup_to: PathBuf,
-    /// Directory for temporary files. It needs room for one restored backup.
+    /// Directory for temporary files, with enough space for one restored backup.
     #[arg(long, value_name = "DIR")]
     work_dir: PathBuf,
     /// Configuration of the node to back up, which supplies the data directory, endpoint and time zone [default:
     /// /etc/portcullis/node.toml].
     #[arg(short, long, value_name = "FILE", conflicts_with = "data_dir")]
     config: Option<PathBuf>,
-    /// Data directory of that node, instead of --config.
+    /// Data directory of the node to back up, instead of --config.
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Time of the nightly backup, or `never`. A missed backup is made up for at once.
+    /// Time of the nightly backup, or `never`. A missed backup runs immediately.
     #[arg(long, value_name = "HH:MM", default_value = "02:30")]
     backup_at: String,
-    /// Time zone of --backup-at, such as Europe/Berlin; by default that of --config, or UTC.
+    /// Time zone for --backup-at, such as Europe/Berlin; by default taken from --config, or UTC.
     #[arg(long, value_name = "TZ")]
     time_zone: Option<String>,
     /// Number of days for which the last backup of each day is kept, in addition to the twelve newest.
@@ -67,15 +67,15 @@ struct Worker {
     global: GlobalOptions,
     cluster: Cluster,
     options: RequestOptions,
-    /// Resolved at the start, because an upgrade unlinks the running executable.
+    /// Path of this binary, resolved at startup because an upgrade unlinks the running executable.
     program: PathBuf,
     data_dir: PathBuf,
     store_url: String,
     keep_days: u32,
-    /// Exists only while a job runs.
+    /// Temporary directory that exists only while a job runs.
     scratch: PathBuf,
     nightly: Option<DailyTime>,
-    /// The port's time at the first contact with the cluster.
+    /// Port time of the first successful poll.
     started_ms: Option<u64>,
     stop: CancellationToken,
 }
@@ -119,7 +119,8 @@ fn lock(work_dir: &Path) -> Result<File, Failure> {
 
 fn store_url(destination: &Path) -> Result<String, Failure> {
     if let Some(url) = backup::store_url(destination) {
-        // A disk that is not mounted must fail the job, which raises an alarm, and not the start.
+        // Skip the check for local stores: an unmounted disk must fail the job, which raises an alarm, instead of
+        // preventing startup.
         if !url.starts_with("file:///") {
             Store::open(url).map_err(|error| backup::failed(&error).field("--backup-to"))?;
         }
@@ -166,7 +167,7 @@ impl Worker {
                 principal: Some("system/worker".to_owned()),
             },
             program: std::env::current_exe()
-                .map_err(|error| Failure::new(Exit::Error, format!("cannot find this program's file: {error}")))?,
+                .map_err(|error| Failure::new(Exit::Error, format!("cannot locate the portcullis binary: {error}")))?,
             data_dir,
             store_url: store_url(&args.backup_to)?,
             keep_days: args.keep_days,
@@ -181,11 +182,11 @@ impl Worker {
         Ok(encode(&context(&self.options, None)?))
     }
 
-    /// Runs the oldest queued job, or else requests one that is due.
+    /// Runs the oldest queued job. If there is none, requests the scheduled job that is due, if any.
     async fn poll(&mut self) -> Result<(), Failure> {
         let jobs = list(&self.cluster).await?;
         let nightly = self.nightly.is_some();
-        // Switching off happens only at the start, so that two workers with different flags do not alternate.
+        // Disable the schedule only at startup, so that two workers with different flags do not keep toggling it.
         if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
             let context = self.context()?;
             self.cluster
@@ -251,7 +252,7 @@ impl Worker {
         self.retry(async || self.cluster.ask(&request).await.map(drop)).await
     }
 
-    /// Repeats an idempotent write while the cluster is unavailable.
+    /// Retries an idempotent write while the cluster is unavailable.
     async fn retry<T>(&self, write: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
         let mut attempts = 0;
         loop {
@@ -267,7 +268,7 @@ impl Worker {
         }
     }
 
-    /// Sends progress, and returns once the job was cancelled or replaced. The job continues through an outage of the cluster.
+    /// Reports progress until the job is cancelled or replaced. A cluster outage does not end the job.
     async fn report_until_ended(&self, id: u64, latest: &watch::Receiver<Progress>) {
         let (mut sent, mut sent_at) = (Progress::default(), Instant::now());
         loop {
@@ -310,7 +311,7 @@ impl Worker {
         })
     }
 
-    /// The command line of a job. Only numbers come from the request.
+    /// Builds a job's command line. Only numeric values from the request are interpolated into it.
     fn command(&self, job: &v1::Job, trained: &Path) -> Result<Command, Failure> {
         let mut command = Command::new(&self.program);
         match job.kind() {

@@ -1,18 +1,18 @@
-//! The course of events as the decision log tells it, checked as it goes: what the demo reports is derived from the log
-//! and from nothing that the actors say about themselves.
+//! Tracks inspections by following the decision log, and checks invariants on each event. The demo's results are
+//! derived only from the log, never from state reported by the actors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::simulated_port::Happened;
 
-/// What has happened so far.
+/// Inspection state and statistics accumulated from log events.
 #[derive(Debug, Default)]
 pub(super) struct Course {
-    /// The entry that comes next.
+    /// The next expected log entry.
     next: u64,
     announced: BTreeMap<u64, String>,
     concluded: BTreeSet<u64>,
-    /// Inspections that their selection has decided, without a lane and so without a conclusion.
+    /// Inspections decided at selection, which never reach a lane and so have no conclusion.
     on_documents: BTreeSet<u64>,
     double_concluded: u64,
     double_assigned: u64,
@@ -24,7 +24,7 @@ pub(super) struct Course {
 }
 
 impl Course {
-    /// A course that begins at this entry of the log.
+    /// Creates a tracker that starts at the given log entry.
     pub(super) fn from_entry(next: u64) -> Self {
         Self {
             next,
@@ -32,10 +32,10 @@ impl Course {
         }
     }
 
-    /// Takes in one event. Events that were seen before are passed over; a gap is an error of the stream.
+    /// Applies an event, ignoring duplicates.
     ///
     /// # Errors
-    /// When entries are missing.
+    /// Fails if the stream skipped log entries.
     pub(super) fn take_in(&mut self, event: &Happened) -> Result<(), String> {
         if event.entry < self.next {
             return Ok(());
@@ -53,7 +53,7 @@ impl Course {
                 self.announced.insert(no, event.equipment.clone());
             }
             ("assigned", Some(no), Some(lane)) => {
-                // A claim may take over a call-up that nobody has followed, but not a pass.
+                // A lane may claim a container that was called up to another lane, unless its pass has already started.
                 if event.claimed && !self.scanning.values().any(|scanned| *scanned == no) {
                     self.on_lane.remove(&no);
                 }
@@ -108,57 +108,58 @@ impl Course {
         }
     }
 
-    /// How many containers were announced.
+    /// Returns the number of announced containers.
     pub(super) fn announced(&self) -> usize {
         self.announced.len()
     }
 
-    /// How many inspections have a conclusion.
+    /// Returns the number of concluded inspections.
     pub(super) fn concluded(&self) -> usize {
         self.concluded.len()
     }
 
-    /// How many inspections have a conclusion or need none.
+    /// Returns the number of inspections that are concluded or were decided on documents.
     pub(super) fn decided(&self) -> usize {
         self.concluded.len() + self.on_documents.len()
     }
 
-    /// How many inspections were announced and are not decided.
+    /// Returns the number of announced inspections that are still undecided.
     pub(super) fn open(&self) -> usize {
         self.announced().saturating_sub(self.decided())
     }
 
-    /// Containers that were to be looked at again before anybody decided.
+    /// Returns the number of rescans granted before a decision.
     pub(super) fn second_looks(&self) -> u64 {
         self.second_looks
     }
 
-    /// Second conclusions. Always 0 if the ledger keeps its promise.
+    /// Returns the number of duplicate conclusions. A non-zero value is a violation of a ledger invariant.
     pub(super) fn double_concluded(&self) -> u64 {
         self.double_concluded
     }
 
-    /// Containers on two lanes, or lanes with two containers in a pass. Always 0 if the ledger keeps its promise.
+    /// Returns how often a container was on two lanes, or a lane scanned two containers at once. A non-zero value is a
+    /// violation of a ledger invariant.
     pub(super) fn double_assigned(&self) -> u64 {
         self.double_assigned
     }
 
-    /// Whether all evidence of its running pass is recorded.
+    /// Returns whether all evidence of the inspection's current pass is recorded.
     pub(super) fn is_complete(&self, no: u64) -> bool {
         self.complete_at.contains_key(&no)
     }
 
-    /// Inspections that a lane has right now, with the lane.
+    /// Returns the current assignments as `(inspection, lane)` pairs.
     pub(super) fn on_lanes(&self) -> impl Iterator<Item = (u64, u32)> {
         self.on_lane.iter().map(|(no, lane)| (*no, *lane))
     }
 
-    /// Lanes with a pass under way.
+    /// Returns the lanes with a pass in progress.
     pub(super) fn scanning(&self) -> impl Iterator<Item = u32> {
         self.scanning.keys().copied()
     }
 
-    /// Port milliseconds from complete evidence to conclusion, at a quantile from 0 to 1.
+    /// Returns a quantile (0 to 1) of the time from complete evidence to conclusion, in milliseconds of port time.
     pub(super) fn latency_ms(&self, quantile: f64) -> Option<u64> {
         let mut sorted = self.latencies_ms.clone();
         sorted.sort_unstable();

@@ -1,4 +1,5 @@
-//! A fault of the demo as a drill: on record in the log, and brought about by the node itself. The demo's containers are its load.
+//! Runs a demo fault as a drill: the fault is recorded in the log and injected by the target node itself. The demo's
+//! traffic provides the load.
 
 use std::time::Duration;
 
@@ -12,16 +13,16 @@ use tonic::Status;
 use crate::cli::{FaultKind, FaultSpec};
 use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
 
-/// A drill that the demo has begun.
+/// A drill started by the demo, identified by its log entry.
 pub(super) struct Drill {
     entry: u64,
 }
 
 impl Drill {
-    /// Begins it, and returns when the fault takes hold. After `on_record_ms` of the port's clock it is over in any case.
+    /// Starts the drill and returns once the fault is active. The drill expires after `ttl_ms` of port time.
     ///
     /// # Errors
-    /// Why the cluster lets no drill begin, as one of two nodes does.
+    /// Fails if the cluster rejects the drill, as a two-node cluster does, or if the node rejects the fault.
     pub(super) async fn begin(
         spec: FaultSpec,
         lasts: Duration,
@@ -59,7 +60,7 @@ impl Drill {
             number: 0,
         };
         let set = async {
-            // After such a read the node knows of the drill.
+            // A quorum read ensures that the node has applied the start of the drill.
             let head = pb::GetHeadRequest {
                 consistency: pb::Consistency::Quorum.into(),
             };
@@ -76,7 +77,7 @@ impl Drill {
         Ok(drill)
     }
 
-    /// Writes its verdict into the log.
+    /// Ends the drill and records its verdict in the log.
     pub(super) async fn end(self, verdict: pb::DrillVerdict, reason: &str, nodes: &Nodes) -> Result<(), Status> {
         let request = pb::EndDrillRequest {
             context: Some(demo_context(&format!("drill-{}-end", self.entry))),

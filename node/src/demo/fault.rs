@@ -1,4 +1,4 @@
-//! Injecting a fault at its moment, and measuring how long the failed node's work takes to go on.
+//! Injects scheduled faults and measures how long it takes for the failed node's work to resume.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,27 +16,26 @@ use super::drill::Drill;
 use crate::cli::{FaultKind, FaultSpec};
 use crate::simulated_port::{Happened, Nodes, host_of};
 
-/// A drill has its verdict so long after its fault at the latest.
+/// Maximum time from a fault to the verdict of its drill.
 const JUDGED_WITHIN: Duration = Duration::from_secs(60);
 
-/// A fault that has been injected.
 pub(super) struct Injected {
     pub(super) node: u64,
     kind: FaultKind,
     at: Instant,
     over: bool,
-    /// Until its verdict is in the log.
+    /// The running drill; `None` once it has ended or if it could not start.
     drill: Option<Drill>,
-    /// Why it is no drill, and came by a signal.
+    /// The reason that the drill could not start, in which case the fault was injected with a signal.
     pub(super) no_drill: Option<String>,
-    /// What the node owned then; none stands for "any".
+    /// The node's work at the time of the fault. If `None`, any conclusion counts as recovery.
     owned: Option<Work>,
-    /// Conclusions count from this entry of the log on: what was under way before is no recovery.
+    /// The first log entry at which a conclusion counts as recovery. Earlier conclusions were already in flight.
     from: Option<u64>,
     pub(super) recovery: Option<Duration>,
 }
 
-/// How long a node stays away.
+/// Returns how long the node stays killed or paused.
 fn lasts(kind: FaultKind) -> Duration {
     match kind {
         FaultKind::KillLeader | FaultKind::KillLaneHost => Duration::from_secs(5),
@@ -44,10 +43,10 @@ fn lasts(kind: FaultKind) -> Duration {
     }
 }
 
-/// Injects the fault if there is a node that it fits right now.
+/// Injects the fault. Returns `None` if no node is currently a suitable target.
 ///
 /// # Errors
-/// When the process cannot be killed.
+/// Fails if the process cannot be killed.
 pub(super) async fn inject(
     spec: FaultSpec,
     cluster: &mut Cluster,
@@ -72,13 +71,14 @@ pub(super) async fn inject(
     let drill = Drill::begin(spec, lasts(spec.kind), on_record_ms, process, nodes).await;
     let at = Instant::now();
     match spec.kind {
-        // One that ends itself is waited for by this, too.
+        // If the drill already made the node exit, `kill` just waits for the process.
         FaultKind::KillLeader | FaultKind::KillLaneHost => process.kill().await?,
         FaultKind::PauseLaneHost if drill.is_ok() => {}
         FaultKind::PauseLaneHost => process.pause(),
     }
-    // The leader is dead by now: what the others do not have yet is committed by its successor or never. A lane's host can
-    // still have commands on their way, so its work counts as recovered only once the cluster has noticed its loss.
+    // A killed leader is already dead, so only its successor can commit entries that the other nodes lack. A lane host
+    // may still have commands in flight, so its work counts as recovered only after the cluster has detected the
+    // failure.
     let from = match spec.kind {
         FaultKind::KillLeader => Some(survivors(nodes.status().await.as_ref().unwrap_or(status), node)),
         FaultKind::KillLaneHost | FaultKind::PauseLaneHost => None,
@@ -96,7 +96,7 @@ pub(super) async fn inject(
     }))
 }
 
-/// The longest log among the other nodes, as of the status.
+/// Returns the largest log size among the nodes other than `dead`.
 fn survivors(status: &pb::GetStatusResponse, dead: u64) -> u64 {
     status
         .nodes
@@ -123,7 +123,7 @@ fn owned_by(node: u64, status: &pb::GetStatusResponse, course: &Course) -> Work 
     let on_lanes = course
         .on_lanes()
         .filter(|(no, lane)| {
-            // A pass that is complete waits for its fusion shard and needs the lane no more.
+            // A completed pass depends only on its fusion shard, no longer on the lane.
             !course.is_complete(*no) && host_of(*lane, status) == Some(node)
         })
         .map(|(no, _)| no);
@@ -143,7 +143,7 @@ fn owned_by(node: u64, status: &pb::GetStatusResponse, course: &Course) -> Work 
 }
 
 impl Injected {
-    /// Takes notice of what happened.
+    /// Processes a log event, and records the recovery time at the first conclusion of affected work.
     pub(super) fn notice(&mut self, event: &Happened) {
         match (event.kind.as_str(), self.from) {
             ("node_down" | "node_up", None) => self.from = Some(event.entry),
@@ -157,10 +157,10 @@ impl Injected {
         }
     }
 
-    /// Brings the node back once its time has come.
+    /// Restarts or resumes the node once the fault's duration has elapsed.
     ///
     /// # Errors
-    /// When its process cannot be started.
+    /// Fails if the node's process cannot be started.
     pub(super) fn heal_when_due(&mut self, cluster: &mut Cluster) -> anyhow::Result<()> {
         if self.over || self.at.elapsed() < lasts(self.kind) {
             return Ok(());
@@ -175,7 +175,8 @@ impl Injected {
         Ok(())
     }
 
-    /// Ends its drill once the node is part of the cluster again, or at the `last` chance. Says with which verdict.
+    /// Ends the drill of a healed fault once the verdict is known or `VERDICT_TIMEOUT` has elapsed, or immediately if
+    /// `force` is set. Returns a message with the verdict.
     pub(super) async fn judge(&mut self, nodes: &Nodes, course: &Course, last: bool) -> Option<String> {
         self.drill.as_ref().filter(|_| self.over)?;
         let is_up = |status: pb::GetStatusResponse| status.nodes.iter().any(|node| node.id == self.node && node.up);
@@ -206,7 +207,7 @@ impl Injected {
         ))
     }
 
-    /// Whether the node is back.
+    /// Returns whether the node has been restarted or resumed.
     pub(super) fn is_over(&self) -> bool {
         self.over
     }

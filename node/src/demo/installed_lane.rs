@@ -1,7 +1,8 @@
-//! The demo's lane of installed equipment. Its X-ray scanner, portal and weighbridge write files, which gateways deliver. Only the image
-//! has a container number, and trucks come when the scheduler advises them.
+//! Simulates a lane with installed scanners. Its X-ray scanner, radiation portal and weighbridge write files, which
+//! gateways upload. Only the image carries a container number. Trucks arrive when the scheduler directs them to the
+//! lane.
 //!
-//! The lane is at a terminal of its own, so that the prepared cases stay on the lanes that have every sensor.
+//! The lane has its own terminal, so that the demo's prepared cases go only to the lanes that have every sensor.
 
 use std::fs;
 use std::io::Write as _;
@@ -23,7 +24,7 @@ use crate::client::Cluster;
 use crate::simulated_port::{CALL_WITHIN, Happened, Port, announce, announcement, demo_context};
 use crate::time;
 
-/// Above the demo's other lanes, and below those of its history.
+/// Higher than the IDs of the other demo lanes, and lower than the lane IDs in the simulated history.
 pub(super) const LANE: u32 = 801;
 const TERMINAL: &str = "T2";
 const CONTAINERS: u32 = 1_000;
@@ -38,12 +39,12 @@ const DEVICES: [(&str, pb::Modality); 3] = [
 const TICKETS: &str = "tickets.csv";
 const TICKET_HEADER: &str = "Time;Gross;Vehicle\n";
 const TICKET_MAPPING: &str = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
-/// The port time between two trucks.
+/// Interval between trucks, in port time.
 const GAP_MS: u64 = 4 * 60 * 1000;
-/// Gateways work in real time, however fast the port's clock runs.
+/// Lower bound in real time, because gateways do not speed up with the port clock.
 const GAP_MIN: Duration = Duration::from_secs(20);
 
-/// The lane's folders and the containers that come to it.
+/// The lane's directory and its planned container visits.
 pub(super) struct InstalledLane {
     pub(super) folder: PathBuf,
     port: Arc<Port>,
@@ -85,12 +86,13 @@ impl InstalledLane {
         self.folder.join("gateways").join(device)
     }
 
-    /// The visit of one of this lane's containers.
+    /// Looks up a planned visit by container number.
     pub(super) fn visit(&self, equipment: &str) -> Option<&Visit> {
         self.visits.iter().find(|visit| visit.equipment.as_str() == equipment)
     }
 
-    /// Runs the gateways and the traffic until one fails. `events` are those about this lane's containers.
+    /// Runs the gateways and the truck traffic until any of them fails. `events` receives the events for this lane's
+    /// containers.
     pub(super) async fn run(
         &self,
         addresses: &[String],
@@ -105,7 +107,8 @@ impl InstalledLane {
         tokio::try_join!(gateways, self.drive_trucks(events)).map(drop)
     }
 
-    /// Announces one container at a time, and drives up each one that is advised, also for a rescan.
+    /// Announces containers one at a time, and simulates a drive-through whenever the scheduler directs a container to
+    /// this lane, including for rescans.
     async fn drive_trucks(&self, mut events: mpsc::UnboundedReceiver<Happened>) -> anyhow::Result<()> {
         let gap = self.port.clock.rate.real_wait(GAP_MS).max(GAP_MIN);
         for planned in &self.visits {
@@ -133,7 +136,7 @@ impl InstalledLane {
     }
 }
 
-/// Writes the files of one drive-through. `pass` names them, and seeds the sensors' noise.
+/// Writes the device files for one drive-through. `pass` is used in the file names and seeds the sensor noise.
 fn write_records(folder: &Path, visit: &Visit, pass: u64) -> anyhow::Result<()> {
     let source = ReadingSource::new(pass, Outfit::Basic).with_condition(Condition::Plain);
     let (image, counts) = (

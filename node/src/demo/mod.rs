@@ -1,5 +1,5 @@
-//! `portcullis demo`: three nodes as three processes on this machine, and in this process a simulated port that talks to
-//! them as real devices and a real terminal system would.
+//! `portcullis demo`: runs three nodes as local processes, and a simulated port in this process. The simulation uses
+//! the same APIs as real devices and terminal systems.
 
 mod course;
 mod drill;

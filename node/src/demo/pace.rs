@@ -1,4 +1,4 @@
-//! How fast a demo lets the port's clock run: as fast as this machine can make and interpret the readings.
+//! Chooses the speed of the demo's port clock, limited by how fast this machine can generate and interpret readings.
 
 use std::hint::black_box;
 use std::thread::available_parallelism;
@@ -9,18 +9,19 @@ use portcullis_simulator::{PortOptions, PortPlan, ReadingSource};
 use crate::cli::{DemoArgs, Sensors};
 use crate::simulated_port::TERMINAL;
 
-/// Real seconds that a demo with `--until-done` is to take without faults, if it may choose its speed.
+/// Target real-time duration of a fault-free `--until-done` demo when the speed is chosen automatically.
 const WORK_S: f64 = 20.0;
-/// Port seconds between two containers of one lane: mostly the way of the truck.
+/// Port time between two containers on a lane, most of which is truck travel time.
 const CYCLE_S: f64 = 80.0;
-/// Speed of a demo that goes on until it is ended. It leaves ten minutes to decide a case.
+/// Speed of a demo that runs until stopped. It gives the user ten minutes to decide a case.
 const PLEASANT_SPEED: f64 = 6.0;
-/// Containers whose readings are made to see how fast the machine is.
+/// Number of containers whose readings are generated to benchmark this machine.
 const TRIED: u32 = 4;
-/// All work for a container, as a multiple of making its readings: they are signed, sent, interpreted and kept twice.
+/// Total cost of a container relative to generating its readings, which are also signed, sent, interpreted and stored
+/// twice.
 const ALL_WORK: f64 = 5.0;
 
-/// Port seconds in a real one.
+/// Returns the clock speed in port seconds per real second.
 pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
     let (true, Some(containers)) = (args.until_done, args.containers) else {
         return PLEASANT_SPEED;
@@ -33,7 +34,7 @@ pub(super) fn choose_speed(args: &DemoArgs) -> f64 {
     (port_s / WORK_S.max(machine_s)).clamp(1.0, 600.0).round()
 }
 
-/// Real seconds that this machine needs for one container.
+/// Estimates the real time in seconds that this machine needs to process one container.
 fn container_s(args: &DemoArgs) -> f64 {
     let (seed, outfit) = (args.seed, args.sensors.outfit());
     let options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));

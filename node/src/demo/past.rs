@@ -1,4 +1,4 @@
-//! Gives the nodes of a demo a simulated past before they start, so that every report has figures.
+//! Writes simulated history to the demo's nodes before they start, so that every report has data.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -18,15 +18,15 @@ use super::past_cargo::PastCargo;
 use super::showcase::Showcase;
 use crate::cli::DemoArgs;
 
-/// Up to the demo's first morning, this includes the whole calendar month that the transparency report needs.
+/// Counted back from the demo's start date, this covers the full calendar month that the transparency report needs.
 const DAYS: u32 = 36;
 
-/// The days of history that a demo starts with.
+/// Returns the number of days of history to generate.
 pub(super) fn days(args: &DemoArgs) -> u32 {
     args.history.unwrap_or(if Showcase::is_wanted(args) { DAYS } else { 0 })
 }
 
-/// Writes the days before `until` into every node's data directory, and returns the number of log entries.
+/// Writes the history up to `until` into every node's data directory, and returns the number of log entries.
 pub(super) fn write(cluster: &Cluster, args: &DemoArgs, until: Timestamp) -> anyhow::Result<u64> {
     if days(args) == 0 {
         return Ok(0);

@@ -1,4 +1,4 @@
-//! The goods, finds and X-ray images of the demo's past, from the simulator of its present.
+//! Generates the goods, finds and X-ray images for the demo's history, using the same simulator as the live traffic.
 
 use std::cell::RefCell;
 
@@ -24,11 +24,11 @@ use portcullis_wire::reading::encode_signed_reading;
 
 use crate::simulated_port::TERMINAL;
 
-/// Loads recur after about so many containers.
+/// Number of visits to generate. Loads repeat after roughly this many containers.
 const LOADS: u32 = 3_000;
 
 pub(super) struct PastCargo {
-    /// Laden and honest.
+    /// Visits of non-empty containers that carry only declared goods.
     loads: Vec<Visit>,
     source: ReadingSource,
     key: SigningKey,
@@ -40,7 +40,7 @@ pub(super) struct PastCargo {
 
 impl PastCargo {
     pub(super) fn new(seed: u64, drawn: portcullis_simulator::Cargo) -> anyhow::Result<Self> {
-        // Other loads than those of the present.
+        // Invert the seed so that the loads differ from the live traffic.
         let plan = PortPlan::new(!seed, LOADS, PortOptions::for_terminal(TERMINAL)?);
         let is_plain = |visit: &&Visit| visit.truth.is_honest() && !visit.announcement.manifest.empty;
         let policy = all_detectors_policy()?;
@@ -64,7 +64,7 @@ impl PastCargo {
         &self.loads[container as usize % self.loads.len()]
     }
 
-    /// Where the heaviest hidden object is in an image.
+    /// Returns the bounding box of the heaviest hidden object in an image.
     fn place(&self, visit: &Visit, image: &[ReadingContent]) -> Option<ImageMark> {
         let ReadingContent::ImageStrip(last) = image.last()? else {
             return None;
@@ -83,7 +83,7 @@ impl PastCargo {
     }
 }
 
-/// From 150 to 450 kg.
+/// Returns the mass of a container's contraband in grams, between 150 and 450 kg.
 fn hidden_g(container: u64) -> u64 {
     (150 + container * 37 % 301) * 1_000
 }
@@ -161,7 +161,8 @@ impl Cargo for PastCargo {
         };
         let seen = screen(&self.policy, &self.models, &given, at).evidence;
         evidence.findings = seen.into_iter().flat_map(|one| one.findings).collect();
-        // The past has its own scores, at the first sample.
+        // The history generator supplies its own scores at sample 1, so drop the model's score finding and move the
+        // others to that sample.
         evidence
             .findings
             .retain(|noted| noted.finding.code != FindingCode::ImageWeighed);

@@ -1,4 +1,4 @@
-//! How the policy of a demo with prepared cases differs from the shipped one.
+//! Adapts the shipped policy for a demo with prepared cases.
 
 use portcullis_client::call;
 use portcullis_config::all_detectors_policy;
@@ -10,19 +10,20 @@ use portcullis_wire::policy::encode_policy;
 
 use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
 
-/// The targeting rule that names the containers whose scans wait for the visitor.
+/// The targeting rule that selects the scans for the demo user to review.
 pub(super) const READING_RULE: &str = "scans-to-read";
-/// The share of all other scans that is read in an endless demo: about two a minute.
+/// Share of the other scans that an endless demo sends to image review: about two a minute.
 const READ_PPM: u32 = 50_000;
 
-/// Has some scans read, and requires only the X-ray image, so that a visitor's own scan is judged alone.
+/// Enables image review, and requires only X-ray evidence, so that a scan supplied by the user is assessed without
+/// other sensors.
 pub(super) fn for_visitor(mut policy: Policy, endless: bool) -> anyhow::Result<Policy> {
     "demo".clone_into(&mut policy.name);
     policy.required.retain(|one| one.modality == Modality::Radiography);
     policy.image_review = Some(ImageReviewPolicy {
         share_ppm: if endless { READ_PPM } else { 0 },
         rules: vec![READING_RULE.parse()?],
-        // The port's clock runs fast.
+        // The limits are long because the port clock runs faster than real time.
         timeout_s: 3 * 3_600,
         overdue_s: 24 * 3_600,
         ..ImageReviewPolicy::default()
@@ -30,7 +31,8 @@ pub(super) fn for_visitor(mut policy: Policy, endless: bool) -> anyhow::Result<P
     Ok(policy)
 }
 
-/// Requires all sensors again, as the drills of faulty detectors expect. False if another policy than `own` is active by now.
+/// Activates a policy that requires all sensors, as the detector fault drills expect. Returns `false` without a change
+/// if `demo_policy` is no longer active.
 pub(super) async fn require_all_sensors(nodes: &Nodes, own: Policy) -> anyhow::Result<bool> {
     let active = call(&nodes.nth(0), &pb::GetPolicyRequest::default(), CALL_WITHIN)
         .await?

@@ -1,4 +1,4 @@
-//! `portcullis pki cluster`: the certificates or tokens of a whole new cluster.
+//! `portcullis pki cluster`: creates all certificates or join tokens for a new cluster.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -13,19 +13,19 @@ use crate::failure::{Exit, Failure};
 use crate::invitation::{Invitation, listen_at};
 use crate::output::Output;
 
-/// The cluster that is wanted.
+/// The cluster to issue credentials for.
 pub(super) struct Plan {
-    /// Their addresses, in the order of their numbers.
+    /// Node addresses, in order of node ID.
     pub(super) nodes: Vec<String>,
     pub(super) administrator: Option<Name>,
     pub(super) lives: Duration,
     pub(super) tokens: bool,
     pub(super) zones: Vec<String>,
-    /// Further addresses in every node's certificate.
+    /// Additional addresses to include in every node's certificate.
     pub(super) addresses: Vec<String>,
 }
 
-/// Writes the files that are not there yet.
+/// Writes the certificate or token files to `to`, skipping files that already exist.
 pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> Result<(), Failure> {
     if !plan.zones.is_empty() && plan.zones.len() != plan.nodes.len() {
         let why = format!(
@@ -76,7 +76,7 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
             Some(listen) => Invitation {
                 node,
                 listen: *listen,
-                // A single node has only itself to name.
+                // In a single-node cluster, the join list contains the node itself.
                 join: listens
                     .iter()
                     .filter(|other| *other != listen || listens.len() == 1)

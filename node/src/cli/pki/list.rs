@@ -1,4 +1,4 @@
-//! `portcullis pki ls`: what an authority has issued, and when it expires.
+//! `portcullis pki ls`: lists the certificates that a CA has issued, with their expiry dates.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -52,7 +52,7 @@ fn state(record: &Record) -> &'static str {
     };
     match record.ends.map(period) {
         _ if record.revoked => "revoked",
-        // Issued by 0.2.0; `pki show` reads it from the file.
+        // Version 0.2.0 did not record the expiry date; `pki show` reads it from the certificate file.
         None => "unknown",
         Some(period) if period.is_expired() => "expired",
         Some(period) if period.ends_soon().is_some() => "expiring",

@@ -1,4 +1,4 @@
-//! `portcullis pki issue --pkcs12`: a certificate for import into a browser.
+//! `portcullis pki issue --pkcs12`: writes a certificate in the format that browsers import.
 
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -16,7 +16,7 @@ pub(super) fn has_extension(file: &Path) -> bool {
         .is_some_and(|found| found.eq_ignore_ascii_case("p12") || found.eq_ignore_ascii_case("pfx"))
 }
 
-/// Writes the file under a random password of 96 bits, and prints that password.
+/// Writes a PKCS#12 file protected by a random 96-bit password, and prints the password.
 pub(super) fn write(
     output: &mut Output,
     name: &Name,

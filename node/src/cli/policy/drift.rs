@@ -1,4 +1,4 @@
-//! The drift charts of a running cluster: how they stand, and resetting one.
+//! Lists and resets the drift charts of a running cluster.
 
 use portcullis_domain::drift::ChartKey;
 use portcullis_proto::v1;
@@ -12,7 +12,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
 
-/// Shows every chart.
+/// Prints the state of every drift chart.
 pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Exit, Failure> {
     let request = v1::ListChartsRequest {
         consistency: v1::Consistency::Quorum.into(),
@@ -25,7 +25,7 @@ pub(super) async fn ls(global: &GlobalOptions, output: &mut Output) -> Result<Ex
     Ok(Exit::Ok)
 }
 
-/// Resets one.
+/// Resets a drift chart and clears its alarm.
 pub(super) async fn reset(
     global: &GlobalOptions,
     output: &mut Output,

@@ -1,4 +1,4 @@
-//! A policy as it is named on the command line: by its file, or by its digest in the cluster.
+//! Resolves a policy argument, which is either a file path or the digest of a policy in the cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -16,26 +16,26 @@ use crate::failure::{Exit, Failure};
 /// The command that lists the policies of the cluster.
 const LIST: &str = "portcullis policy ls";
 
-/// Where a policy is.
+/// The location of a policy.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum PolicyName {
-    /// In a file.
+    /// A local file.
     File(PathBuf),
-    /// In the cluster, under a digest that begins so.
+    /// A policy stored in the cluster, identified by a prefix of its digest.
     Digest(DigestPrefix),
 }
 
-/// A policy, and what the cluster knows about it if it comes from there.
+/// A policy, with its registry record if it was fetched from the cluster.
 #[derive(Debug)]
 pub(super) struct KnownPolicy {
     pub(super) policy: Policy,
     pub(super) record: Option<v1::PolicyRecord>,
-    /// The caller may not read its selection section or its differences, so `policy` lacks them.
+    /// Whether the `selection` or `differences` section was omitted from `policy` because the caller may not read it.
     pub(super) redacted: bool,
 }
 
 impl PolicyName {
-    /// A file if there is one of that name, else a digest if it looks like one.
+    /// Treats `text` as a digest if it is a valid digest prefix and no such file exists, otherwise as a path.
     pub(super) fn of(text: &str) -> Self {
         match DigestPrefix::of(text) {
             Some(digest) if !Path::new(text).exists() => Self::Digest(digest),
@@ -43,19 +43,19 @@ impl PolicyName {
         }
     }
 
-    /// A digest, or its beginning.
+    /// Parses a digest or digest prefix.
     pub(super) fn digest(text: &str) -> Result<Self, Failure> {
         DigestPrefix::parse(text, LIST).map(Self::Digest)
     }
 
-    /// The active policy of the cluster.
+    /// Returns a reference to the cluster's active policy.
     pub(super) async fn active(cluster: &Cluster) -> Result<Self, Failure> {
         let active = list(cluster).await?.policies.into_iter().find(|record| record.active);
         let active = active.ok_or_else(|| Failure::new(Exit::NotFound, "no policy is active").next(LIST))?;
         Self::digest(&hex::encode(&active.sha256))
     }
 
-    /// The whole policy, from its file or from the cluster.
+    /// Loads the complete policy from its file or from the cluster. Fails if any part is redacted.
     pub(super) async fn find(&self, global: &GlobalOptions) -> Result<KnownPolicy, Failure> {
         let known = self.find_readable(global).await?;
         if known.redacted {
@@ -65,7 +65,7 @@ impl PolicyName {
         Ok(known)
     }
 
-    /// As much of the policy as the caller may read.
+    /// Loads the parts of the policy that the caller may read.
     pub(super) async fn find_readable(&self, global: &GlobalOptions) -> Result<KnownPolicy, Failure> {
         match self {
             Self::File(file) => Ok(KnownPolicy {
@@ -78,7 +78,7 @@ impl PolicyName {
     }
 }
 
-/// The policy of the cluster whose digest begins so.
+/// Fetches the policy with the given digest prefix.
 async fn of_cluster(cluster: &Cluster, digest: &DigestPrefix) -> Result<KnownPolicy, Failure> {
     let sha256 = match digest.whole() {
         Some(whole) => whole,
@@ -100,7 +100,7 @@ async fn of_cluster(cluster: &Cluster, digest: &DigestPrefix) -> Result<KnownPol
         Failure::new(Exit::Error, what).field(invalid.field)
     })?;
     if !redacted && policy.digest().0 != *sha256 {
-        let what = format!("the node sent another policy, with digest {}", policy.digest());
+        let what = format!("the node sent a different policy, with digest {}", policy.digest());
         return Err(Failure::new(Exit::VerificationFailed, what).field(digest.as_str()));
     }
     Ok(KnownPolicy {

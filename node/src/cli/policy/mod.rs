@@ -1,5 +1,5 @@
-//! `portcullis policy`: learning, reading and comparing policies, and those of a running cluster. Files need no cluster;
-//! what is named by digest is asked of one.
+//! `portcullis policy`: trains, shows, compares and activates policies. Policy files are read offline; policies given
+//! by digest are fetched from the cluster.
 
 mod drift;
 mod lookup;
@@ -26,7 +26,7 @@ use rollout::{Candidate, CandidateArgs, RolloutCommand};
 
 pub(super) use show::{text_of, value};
 
-/// `portcullis policy`.
+/// Subcommands of `portcullis policy`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum PolicyCommand {
     /// Train a policy on inspection outcomes, simulated lanes, or a scenario with known statistics.
@@ -53,7 +53,7 @@ Examples:
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Activate a policy. It applies to all conclusions from now on.
+    /// Activate a policy. It applies to all future recommendations.
     #[command(after_help = "\
 Example:
   portcullis policy activate april.toml --reason \"trained in March\"")]
@@ -61,7 +61,7 @@ Example:
         /// The policy.
         #[command(flatten)]
         candidate: CandidateArgs,
-        /// Reason for the change, kept in the log.
+        /// Reason for the change, recorded in the log.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
         /// Request options.
@@ -112,9 +112,9 @@ Example:
 Example:
   portcullis policy reset-chart device:lane-1-radiation --reason \"source check passed\"")]
     ResetChart {
-        /// Chart, as `policy drift` names it: device:ID, declarations, or share:held, examined, unseen or hiding.
+        /// Chart, as listed by `policy drift`: device:ID, declarations, or share:held, examined, unseen or hiding.
         chart: ChartKey,
-        /// What was checked and found, kept in the log.
+        /// Checks made and their results, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.

@@ -1,7 +1,7 @@
-//! `portcullis policy outcomes`: what inspections found, joined with the evidence that the decision log has of them.
+//! `portcullis policy outcomes`: joins examination results with the evidence in the decision log.
 //!
-//! Results and probabilities come from the cluster's examination records, or from a list of examinations that were not recorded
-//! there. With the evidence they make a file that `policy learn --outcomes` reads.
+//! Results and sampling probabilities come from the cluster's examination records, or from an `--exams` file for
+//! examinations that the cluster did not record. The output file is the input of `policy learn --outcomes`.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -23,7 +23,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
-/// What a line of the list of exams says; the rest comes from the log.
+/// Fields allowed in a line of the `--exams` file. The other output fields come from the log.
 const LISTED: [&str; 4] = ["inspection", "selection", "sampling_probability", "content"];
 
 /// Lists the outcomes of a period, without manifests and evidence.
@@ -86,7 +86,7 @@ pub(super) async fn write(cluster: &Cluster, output: &mut Output, period: Period
     Ok(Exit::Ok)
 }
 
-/// What an examination record says, in the fields of a list of exams.
+/// Converts an examination record to the fields used by the `--exams` file.
 fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
     let fields = [
         ("selection", json!(selection(outcome))),
@@ -99,7 +99,7 @@ fn recorded(outcome: &v1::ExaminationOutcome) -> Map<String, Value> {
         .collect()
 }
 
-/// A file that replaces `to` only once it is complete.
+/// Creates a temporary file next to `to`, so that `to` is replaced only by complete output.
 fn draft(to: &Path) -> Result<NamedTempFile, Failure> {
     let directory = to.parent().filter(|directory| !directory.as_os_str().is_empty());
     NamedTempFile::new_in(directory.unwrap_or(Path::new("."))).map_err(|error| unwritable(to, &error))
@@ -115,7 +115,7 @@ fn checked_line(result: Map<String, Value>, inspection: &v1::Inspection) -> Resu
     Ok(line)
 }
 
-/// Writes one line for each line of a list of exams.
+/// Writes one outcome for each line of the `--exams` file.
 pub(super) async fn write_listed(
     cluster: &Cluster,
     output: &mut Output,
@@ -141,7 +141,7 @@ pub(super) async fn write_listed(
     Ok(Exit::Ok)
 }
 
-/// The inspection of a line, and what else it says.
+/// Parses a line of the `--exams` file into the inspection number and the remaining fields.
 fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
     let value: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
     let Value::Object(mut fields) = value else {
@@ -158,14 +158,14 @@ fn listed(line: &str) -> Result<(u64, Map<String, Value>), String> {
     Ok((inspection, fields))
 }
 
-/// Training fits only the built-in families.
+/// Returns the threat families found, excluding custom families, which training does not fit.
 fn built_in_finds(outcome: &v1::ExaminationOutcome) -> Vec<String> {
     let mut families = found(outcome);
     families.retain(|family| !outcome.custom_found.contains(family));
     families
 }
 
-/// What was found, with what the log has about the container: the manifest's evidence and that of the last pass.
+/// Adds the container's details to an examination result, including the evidence from the manifest and the last pass.
 fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Value, String> {
     let Some(conclusion) = &inspection.conclusion else {
         return Err(format!(
@@ -187,7 +187,7 @@ fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Val
         .evidence
         .iter()
         .filter(|one| one.pass == 0 || one.pass == last)
-        // Training fits the built-in modalities and keeps the custom ones as they are.
+        // Training fits only the built-in modalities and leaves custom modalities unchanged.
         .filter(|one| one.sensor_kind.is_empty())
         .filter_map(piece)
         .collect();

@@ -1,4 +1,4 @@
-//! The policies of a running cluster: activating one, listing them, writing one to a file.
+//! Activates, lists and exports the policies of a running cluster.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::{Format, Output};
 
-/// Makes a policy the active one; the cluster need not know it.
+/// Activates a policy, which does not have to be stored in the cluster yet.
 pub(super) async fn activate(
     global: &GlobalOptions,
     output: &mut Output,
@@ -39,7 +39,7 @@ pub(super) async fn activate(
     report(output, answer.applied, &context, more, &done)
 }
 
-/// All of them, with every write that was acknowledged before.
+/// Fetches all policies with a quorum read, which reflects every acknowledged write.
 pub(super) async fn list(cluster: &Cluster) -> Result<v1::ListPoliciesResponse, Failure> {
     let request = v1::ListPoliciesRequest {
         consistency: v1::Consistency::Quorum.into(),
@@ -81,7 +81,7 @@ fn text(policies: &[v1::PolicyRecord], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// Who made it the active one.
+/// Formats the principal and source of an activation.
 pub(super) fn who(activation: &v1::PolicyActivation) -> String {
     match activation.principal.as_str() {
         "" => "initial configuration".to_owned(),
@@ -89,7 +89,7 @@ pub(super) fn who(activation: &v1::PolicyActivation) -> String {
     }
 }
 
-/// Writes a policy as a file that says the same.
+/// Exports a policy to `to` or stdout, after checking that its TOML form round-trips to the same digest.
 pub(super) fn export(
     global: &GlobalOptions,
     output: &mut Output,
@@ -101,7 +101,7 @@ pub(super) fn export(
     let digest = policy.digest();
     if policy_from_toml(&text).map_err(failed)?.digest() != digest {
         return Err(
-            Failure::new(Exit::VerificationFailed, "the file would have another digest").field(digest.to_string()),
+            Failure::new(Exit::VerificationFailed, "the file would have a different digest").field(digest.to_string()),
         );
     }
     match to {

@@ -1,4 +1,4 @@
-//! What a policy says, and how two of them differ.
+//! `portcullis policy show` and `policy diff`: prints and compares policies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +15,12 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::Output;
 
-/// A policy as JSON, in the shape of its file.
+/// Converts a policy to JSON with the same structure as a policy file.
 pub(in crate::cli) fn value(policy: &Policy) -> Value {
     serde_json::to_value(PolicyFile::from(policy)).unwrap_or_default()
 }
 
-/// Shows one.
+/// Prints a policy with its digest and, if it came from the cluster, its activation state.
 pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Failure> {
     let KnownPolicy {
         policy,
@@ -51,7 +51,7 @@ pub(super) fn show(output: &mut Output, known: &KnownPolicy) -> Result<Exit, Fai
     Ok(Exit::Ok)
 }
 
-/// What the cluster knows about a policy.
+/// Returns labelled values for the policy's state and activation in the cluster.
 fn in_cluster(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'static str, String)> {
     let Some(record) = record else { return Vec::new() };
     let state = if record.active { "active" } else { "not active" };
@@ -67,19 +67,19 @@ fn in_cluster(record: Option<&v1::PolicyRecord>, layout: Layout) -> Vec<(&'stati
     known
 }
 
-/// Thousandths, such as decibans from milli-decibans.
+/// Formats a value stored in thousandths as whole units, such as milli-decibans as decibans.
 fn thousandths(value: impl Into<f64>) -> String {
     format!("{:.3}", value.into() / 1000.0)
 }
 
-/// What takes two officers.
+/// Lists the rulings that require four-eyes approval.
 fn two_officers(policy: &Policy) -> String {
     let rulings = policy.two_officers.iter();
     let rulings = rulings.map(|one| format!("{} what was concluded {}", one.ruling.as_str(), one.concluded));
     rulings.collect::<Vec<_>>().join(", ")
 }
 
-/// A policy for people, with what else is known about it.
+/// Renders a policy as text, appending `extra_facts` to the summary at the top.
 pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, String)], layout: Layout) -> String {
     let stopping = &policy.stopping;
     let rates = policy.exchange_rates.as_ref();
@@ -150,7 +150,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     .concat()
 }
 
-/// The gases that the policy sets itself.
+/// Renders the gas rules that the policy sets explicitly.
 fn gases(policy: &Policy, layout: Layout) -> String {
     let rows = policy.gases.iter().map(|rule| {
         let parts = [
@@ -172,7 +172,7 @@ fn gases(policy: &Policy, layout: Layout) -> String {
     layout.facts(&Vec::from_iter(rows))
 }
 
-/// The rows that the policy sets itself.
+/// Renders the responses to conflicting reports that the policy sets explicitly, with their defaults.
 fn differences(policy: &Policy, layout: Layout) -> String {
     let rows = policy.differences.iter().map(|(kind, response)| {
         let default = kind.default_response().as_str();
@@ -209,7 +209,7 @@ fn percent(ppm: u32) -> String {
     format!("{} %", f64::from(ppm) / 10_000.0)
 }
 
-/// Empty for a policy that scans every container.
+/// Renders the selection section. The result is empty if the policy scans every container.
 fn selection(policy: &Policy, layout: Layout) -> String {
     let Some(section) = &policy.selection else {
         return String::new();
@@ -282,7 +282,7 @@ fn shares(policy: &Policy, layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// What a policy watches; nothing if it watches nothing.
+/// Renders the drift monitoring settings. The result is empty if the policy has none.
 fn watched(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MODALITY"),
@@ -316,7 +316,7 @@ fn watched(policy: &Policy, layout: Layout) -> String {
     [weights, shares, layout.paragraph(&follows)].join("\n")
 }
 
-/// Shows what differs.
+/// Prints the values that differ between two policies.
 pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Exit, Failure> {
     let (before, after) = (flat(&value(old)), flat(&value(new)));
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
@@ -351,7 +351,7 @@ pub(super) fn diff(output: &mut Output, old: &Policy, new: &Policy) -> Result<Ex
     Ok(Exit::Ok)
 }
 
-/// Every value under the path that leads to it.
+/// Flattens JSON into a map from paths, such as `required[0].modality`, to scalar values.
 fn flat(value: &Value) -> BTreeMap<String, Value> {
     fn walk(path: &str, value: &Value, into: &mut BTreeMap<String, Value>) {
         let below = |key: &str| match path.is_empty() {

@@ -1,4 +1,4 @@
-//! `portcullis policy try`: what a policy would change.
+//! `portcullis policy try`: dry-runs a policy on recent containers and shows which results would change.
 
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
@@ -41,7 +41,7 @@ fn text(tried: &v1::TryPolicyResponse, layout: Layout) -> String {
         Column::main("BECAUSE").prose(),
     ];
     if tried.containers == 0 {
-        return "No container has been concluded yet.".to_owned();
+        return "No container has a recommendation yet.".to_owned();
     }
     let counts = tried.counts.iter().map(|one| {
         vec![

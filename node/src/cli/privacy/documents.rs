@@ -1,4 +1,4 @@
-//! `portcullis privacy documents`: the stored originals of an inspection.
+//! `portcullis privacy documents`: lists or downloads the original documents of an inspection.
 
 use std::path::Path;
 

@@ -103,7 +103,7 @@ fn legacy_warnings(legacy: &v1::LegacyNames) -> Vec<String> {
 
 fn unavailable(count: u64) -> Option<String> {
     (count > 0).then(|| {
-        format!("Records that no responding node has, and that may have this name: {count}. Run this again when all nodes are up.")
+        format!("Unavailable records that may contain this name: {count}. Run this again when all nodes are up.")
     })
 }
 
@@ -149,7 +149,7 @@ pub(super) fn records(all: &v1::ExportPersonalDataResponse, layout: Layout) -> S
     parts.join("\n\n")
 }
 
-/// None if there is nothing.
+/// Formats the non-zero record counts. Returns `None` if there are none.
 fn counts(counts: Option<v1::PersonalRecordCounts>) -> Option<String> {
     let v1::PersonalRecordCounts {
         parties,
@@ -174,7 +174,8 @@ fn inspection_list(numbers: &[u64]) -> String {
     list(numbers.iter().map(|number| format!("insp-{number}")))
 }
 
-/// A line with these inspections, if there are any. A vessel's manifest can have thousands.
+/// Formats a labelled list of inspections, or returns `None` if it is empty. The list is truncated, because a vessel's
+/// manifest can cover thousands.
 fn inspections(label: &str, numbers: &[u64]) -> Option<String> {
     const SHOWN: usize = 20;
     let more = match numbers.len().saturating_sub(SHOWN) {
@@ -234,7 +235,7 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> S
     }
     if !done.watch_lists.is_empty() {
         lines.push(format!(
-            "Watch lists stay as they are, even if they have the name: {}.",
+            "Watch lists are unchanged, even if they contain the name: {}.",
             list(&done.watch_lists)
         ));
     }

@@ -1,4 +1,4 @@
-//! The private key of a device: PKCS#8 PEM, or its 32-byte seed in hex.
+//! Loads a device's private key, stored as PKCS#8 PEM or as a 32-byte seed in hex.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,8 @@ use portcullis_domain::id::DeviceId;
 
 use crate::failure::{Exit, Failure};
 
-/// The key file of a device. `given` is that file or its directory; by default the directory where the demo puts its keys.
+/// Returns the path of a device's key file. `given` is the file or its directory, and defaults to the demo's key
+/// directory.
 pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
     let directory = match given {
         Some(file) if !file.is_dir() => return file.to_owned(),
@@ -18,7 +19,7 @@ pub(super) fn path(given: Option<&Path>, device: &DeviceId) -> PathBuf {
     directory.join(format!("{device}.key"))
 }
 
-/// The directory of a key file, or the directory itself.
+/// Returns `given` if it is a directory, otherwise its parent directory.
 pub(super) fn directory_of(given: &Path) -> &Path {
     match given.parent() {
         _ if given.is_dir() => given,
@@ -27,7 +28,7 @@ pub(super) fn directory_of(given: &Path) -> &Path {
     }
 }
 
-/// Reads a key, which `option` can name.
+/// Reads a private key. `option` is the command-line option to suggest if the file cannot be read.
 pub(in crate::cli) fn load(path: &Path, option: &str) -> Result<SigningKey, Failure> {
     let text = std::fs::read_to_string(path).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot read the device's key: {error}"))
@@ -36,7 +37,7 @@ pub(in crate::cli) fn load(path: &Path, option: &str) -> Result<SigningKey, Fail
                 "specify the key with {option}; a demo prints the location of its keys at startup"
             ))
     })?;
-    // The text must not turn up in an error: it is a secret.
+    // The file content is secret and must not appear in error messages.
     parse(&text).ok_or_else(|| {
         Failure::new(Exit::Error, "this is not an Ed25519 private key")
             .field(path.display().to_string())
@@ -57,7 +58,7 @@ fn parse(text: &str) -> Option<SigningKey> {
 mod tests {
     use super::*;
 
-    /// The private key of RFC 8410, section 10.3, which is public.
+    /// The example private key published in RFC 8410, section 10.3.
     const PEM: &str = "-----BEGIN PRIVATE KEY-----\n\
                        MC4CAQAwBQYDK2VwBCIEINTuctv5E1hK1bbY8fdp+K06/nwoy/HU++CXqI9EdVhC\n\
                        -----END PRIVATE KEY-----\n";
@@ -67,7 +68,7 @@ mod tests {
     fn pem_and_seed_of_the_same_key_are_the_same_key() {
         let key = parse(SEED).unwrap();
         assert_eq!(parse(PEM).unwrap(), key);
-        // The public key that RFC 8410 gives for it.
+        // The matching public key from RFC 8410.
         assert_eq!(
             hex::encode(key.verifying_key().as_bytes()),
             "19bf44096984cdfe8541bac167dc3b96c85086aa30b6b6cb0c5c38ad703166e1"

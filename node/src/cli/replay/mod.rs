@@ -1,4 +1,4 @@
-//! `portcullis lane replay`: acts as a lane's radiation portal and X-ray scanner and plays recorded files, as the real devices would.
+//! `portcullis lane replay`: emulates a lane's radiation portal and X-ray scanner by replaying recorded files.
 
 pub(super) mod key;
 mod player;
@@ -30,7 +30,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::{Output, remark};
 
-/// `portcullis lane replay`.
+/// Arguments of `portcullis lane replay`.
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("input").args(["n42", "image"]).required(true).multiple(true))]
 pub struct ReplayArgs {
@@ -50,7 +50,7 @@ pub struct ReplayArgs {
     /// X-ray image from the side (TIFF, PNG, JPEG or PGM; 8 or 16 bits). It may show the whole truck.
     #[arg(long, value_name = "FILE")]
     pub image: Option<PathBuf>,
-    /// ISO 6346 size and type, such as 45G1, which gives the image its scale; by default the announced one.
+    /// ISO 6346 size and type, such as 45G1, used to scale the image; by default taken from the pre-arrival notice.
     #[arg(long, value_name = "CODE", requires = "image", value_parser = recordings::parse_size_type)]
     pub size_type: Option<String>,
     /// Pixel size in millimetres, such as 4 or 5.5x4 (width x height); by default derived from the container's size.
@@ -59,17 +59,17 @@ pub struct ReplayArgs {
     /// Send samples as fast as the lane accepts them instead of at their recorded pace.
     #[arg(long)]
     pub fast: bool,
-    /// Device ID to act as; by default the lane's sensor for the file. With both files, it names the portal.
+    /// Device ID to act as; by default the lane's matching sensor. With both --n42 and --image, this is the portal.
     #[arg(long, value_name = "ID")]
     pub device: Option<String>,
     /// Private key of that device (PKCS#8 PEM, or a 32-byte seed in hex), or a directory with DEVICE.key files; by default the
     /// keys written by the demo.
     #[arg(long, value_name = "FILE", env = "PORTCULLIS_DEVICE_KEY", hide_env_values = true)]
     pub key: Option<PathBuf>,
-    /// With both files: device ID of the scanner; by default the lane's X-ray sensor.
+    /// With both --n42 and --image: device ID of the scanner; by default the lane's X-ray sensor.
     #[arg(long, value_name = "ID", requires_all = ["n42", "image"])]
     pub image_device: Option<String>,
-    /// With both files: private key of the scanner; by default DEVICE.key beside the portal's key.
+    /// With both --n42 and --image: private key of the scanner; by default DEVICE.key beside the portal's key.
     #[arg(long, value_name = "FILE", requires_all = ["n42", "image"])]
     pub image_key: Option<PathBuf>,
     /// Give up after this long without progress.
@@ -77,25 +77,25 @@ pub struct ReplayArgs {
     pub patience: Duration,
 }
 
-/// The device that sends a file, as the command line chooses it.
+/// The command-line options that select the device for one input file.
 #[derive(Debug, Clone, Copy)]
 struct Choice<'a> {
     modality: Modality,
     device: Option<&'a str>,
-    /// A key file, or a directory of them.
+    /// A key file, or a directory of key files.
     key: Option<&'a Path>,
-    /// The options that choose device and key.
+    /// Names of the device option and the key option, for error messages.
     options: [&'static str; 2],
 }
 
-/// A device, and what it has to send.
+/// A device and the readings that it will send.
 struct Part {
     device: Author,
     prelude: Vec<ReadingContent>,
     samples: Vec<ReadingContent>,
 }
 
-/// What a device sent.
+/// The outcome of the replay for one device.
 struct Played {
     device: DeviceId,
     boot: u64,
@@ -230,8 +230,9 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
     Ok(Exit::Ok)
 }
 
-/// A lane waits minutes for an absent sensor before it scans without it. So the one that has no file attaches and sends nothing,
-/// on a lane that serves replays only and if its key is beside the other one.
+/// Returns an empty input for the sensor that has no file, because a lane waits minutes for an absent sensor before
+/// scanning without it. Applies only to replay-only lanes, and only if the sensor's key is in the same directory as the
+/// other sensor's key.
 fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &ReplayArgs) -> Option<Part> {
     let modality = match (&args.n42, &args.image) {
         (Some(_), None) => Modality::Radiography,
@@ -252,18 +253,19 @@ fn idle_sensor(definition: &v1::LaneDefinition, absent: &[String], args: &Replay
     })
 }
 
-/// Only customs roles get the conclusion of an observe-only lane.
+/// Returns whether the inspection is concluded. Also checks the stage, because only customs roles can see conclusions
+/// from observe-only lanes.
 fn is_concluded(case: &v1::Inspection) -> bool {
     case.conclusion.is_some() || case.stage() == v1::Stage::Observed
 }
 
-/// Whether a lane would record its pass as a further scan.
+/// Returns whether the inspection is already decided, so that a lane would record a new pass as an additional scan.
 fn is_decided(case: &v1::Inspection) -> bool {
     use v1::Stage::{Held, Observed, Released, UnderReview};
     matches!(case.stage(), Released | Observed | UnderReview | Held) && case.exercise.is_none()
 }
 
-/// Whether a lane has recorded a pass of the container since it was in the state `before`.
+/// Returns whether a lane has recorded a pass of the container since the snapshot `before`.
 fn has_passed(before: &v1::Inspection, case: &v1::Inspection) -> bool {
     let repeats = |case: &v1::Inspection| {
         let complete = case
@@ -275,7 +277,7 @@ fn has_passed(before: &v1::Inspection, case: &v1::Inspection) -> bool {
     (is_concluded(case) && !is_concluded(before)) || repeats(case) > repeats(before)
 }
 
-/// The inspection of a container that a lane would scan.
+/// Fetches the container's inspection. Fails if a lane would not scan it.
 async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
     let found = get(
         cluster,
@@ -305,7 +307,7 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
         )))
 }
 
-/// The lane as the cluster has it, if it is open.
+/// Fetches a lane. Fails if it does not exist or is closed.
 async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure> {
     let lanes = lane::get(cluster, String::new()).await?.lanes;
     let known: Vec<String> = lanes
@@ -329,7 +331,7 @@ async fn open_lane(cluster: &Cluster, lane: LaneId) -> Result<v1::Lane, Failure>
     Ok(found)
 }
 
-/// The device to act as, with its key, checked against the lane's definition.
+/// Selects the device to emulate, loads its key and checks both against the lane definition.
 fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author, Failure> {
     let (lane, modality, [device_option, key_option]) = (LaneId(definition.lane), choice.modality, choice.options);
     let fits = |device: &&v1::Device| device.kind == Some(v1::device::Kind::Sensor(encode_modality(modality).into()));
@@ -351,7 +353,7 @@ fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author,
     let id = DeviceId::new(&defined.id).map_err(|error| Failure::usage(device_option, error.to_string()))?;
     let path = key::path(choice.key, &id);
     let key = key::load(&path, key_option)?;
-    // Grows with each start, as long as nobody sets the clock of this machine back.
+    // The boot ID increases with each run, unless the system clock is set back.
     let boot = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(1, |since| since.as_millis());
@@ -359,7 +361,7 @@ fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author,
     if defined.public_key.as_ref() != device.public_key() {
         return Err(Failure::new(
             Exit::Denied,
-            format!("the key does not match the one that {lane} knows for {}", device.id()),
+            format!("the key does not match the one registered on {lane} for {}", device.id()),
         )
         .field(path.display().to_string())
         .next(format!("specify the device's own key with {key_option}")));
@@ -367,7 +369,7 @@ fn device(definition: &v1::LaneDefinition, choice: Choice<'_>) -> Result<Author,
     Ok(device)
 }
 
-/// The first device stands at the top level; `devices` has all of them.
+/// Builds the JSON output. `devices` lists every device, and the first device's fields are repeated at the top level.
 fn json(lane: LaneId, played: &[Played], case: &v1::Inspection) -> Value {
     let of_device = |one: &Played| {
         json!({
@@ -410,7 +412,7 @@ fn text(played: &[Played], case: &v1::Inspection, layout: Layout) -> String {
     let refused = played.iter().flat_map(|one| &one.result.refused);
     let refused = refused.map(|one| format!("{} {}: {}", one.sequence, one.reason, one.detail));
     let passes = played.iter().map(|one| one.result.passes).max().unwrap_or(0);
-    // The explanation knows the verdict alone, and not that a lane only observes.
+    // Use the headline for observe-only lanes: the explanation covers only the verdict and does not mention that mode.
     let observed = case.headline.as_ref().filter(|_| case.stage() == v1::Stage::Observed);
     let why = observed.map(|headline| headline.sentence.clone());
     let why = why.or_else(|| case.explanation.as_ref().map(|why| why.sentence.clone()));

@@ -1,4 +1,4 @@
-//! Plays a recorded pass to a lane, over as many attachments and passes as it takes until there is a conclusion.
+//! Replays a recorded pass to a lane, reconnecting and repeating the pass until the inspection is concluded.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -23,23 +23,20 @@ use crate::client::{Cluster, stream_may_go_on};
 use crate::failure::{CallKind, Exit, Failure, plain};
 use crate::output::remark;
 
-/// Readings that may wait to be sent. More would only be stale when the lane says stop.
+/// Maximum number of queued readings. A longer queue would only add stale readings when the lane stops the pass.
 const WAITING: usize = 16;
-/// How often to look for the conclusion.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// Between two tries to attach.
 const PAUSE: Duration = Duration::from_millis(250);
-/// How often to say that it is tried again.
+/// Minimum time between "Reconnecting" messages.
 const TELL_EVERY: Duration = Duration::from_secs(5);
-/// The most refusals that are kept for the report.
 const REFUSED_MAX: usize = 100;
 
-/// What the devices of one replay share. A lane scans with the sensors that are attached when the container arrives, so it must not
-/// arrive before all are.
+/// State shared by the devices of one replay. A lane scans with the sensors that are attached when the container
+/// arrives, so the arrival is reported only after all devices have attached.
 pub(super) struct Crew {
-    /// How many devices are not attached.
+    /// Number of devices that are not attached.
     absent: watch::Sender<usize>,
-    /// When any of them last made progress.
+    /// The last time that any device made progress.
     progress: Cell<Instant>,
 }
 
@@ -56,12 +53,12 @@ impl Crew {
     }
 
     async fn complete(&self) {
-        // The sender is ours, so the channel stays open.
+        // `self` owns the sender, so the channel cannot close.
         let _ = self.absent.subscribe().wait_for(|absent| *absent == 0).await;
     }
 }
 
-/// Counts a device as attached until it is dropped.
+/// Counts a device as attached for the lifetime of the guard.
 struct Present<'a>(&'a Crew);
 
 impl<'a> Present<'a> {
@@ -77,18 +74,18 @@ impl Drop for Present<'_> {
     }
 }
 
-/// A device in front of its lane, with what it has to play.
+/// Replays the recording of one device to its lane.
 pub(super) struct Player<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) device: Author,
     pub(super) lane: LaneId,
     pub(super) equipment: EquipmentId,
-    /// The open inspection of the container.
+    /// Number of the container's open inspection.
     pub(super) inspection: u64,
-    /// That inspection before the replay.
+    /// Snapshot of the inspection before the replay.
     pub(super) before: &'a v1::Inspection,
     pub(super) crew: &'a Crew,
-    /// This device tells the lane that the container has arrived.
+    /// Whether this device reports the container's arrival to the lane.
     pub(super) leads: bool,
     /// Sent before each pass.
     pub(super) prelude: Vec<ReadingContent>,
@@ -100,24 +97,24 @@ pub(super) struct Player<'a> {
     pub(super) result: ReplayResult,
 }
 
-/// What became of a replay.
+/// The outcome of a replay.
 #[derive(Debug, Default)]
 pub(super) struct ReplayResult {
     /// Samples sent in the last pass.
     pub(super) sent: usize,
-    /// The lane had enough after this sample.
+    /// The sample after which the lane stopped the pass.
     pub(super) stopped: Option<u32>,
-    /// Passes that were started.
+    /// Number of passes started.
     pub(super) passes: u32,
-    /// What the lane did not take.
+    /// Refusals received from the lane.
     pub(super) refused: Vec<v1::DeviceRefusal>,
-    /// The last order to the barrier: open or not.
+    /// The last barrier order; `true` means open.
     pub(super) barrier: Option<bool>,
 }
 
-/// How far the pass is, as the device sees it.
+/// The state of the current pass on the device side.
 enum Pass {
-    /// It has not begun, or it broke off.
+    /// The pass has not started, or was aborted.
     Waiting,
     /// Samples are being sent.
     Running {
@@ -127,22 +124,22 @@ enum Pass {
         next: usize,
         port_us: u64,
     },
-    /// Everything was said, except that it was.
+    /// No more samples will be sent, but `PassEnded` is still pending.
     Ending { inspection: InspectionNo, pass: PassNo },
-    /// The lane knows that everything was said.
+    /// `PassEnded` has been sent.
     Ended,
 }
 
 /// Why an attachment ended.
 enum Ended {
-    /// The inspection has its conclusion.
+    /// The inspection is concluded.
     Concluded(Box<v1::GetInspectionResponse>),
-    /// Attach again.
+    /// The connection was lost for the given reason; the device should reattach.
     Lost(String),
 }
 
 impl Player<'_> {
-    /// Plays until there is a conclusion.
+    /// Replays the recording until the inspection is concluded, reconnecting as needed.
     pub(super) async fn play(mut self) -> Result<(ReplayResult, v1::GetInspectionResponse), Failure> {
         let mut told: Option<Instant> = None;
         let mut node = 0;
@@ -197,7 +194,7 @@ impl Player<'_> {
         })
     }
 
-    /// One attachment, from the welcome to its end.
+    /// Runs the message loop of one attachment until it ends.
     async fn perform(&mut self, mut attachment: Attachment) -> Result<Ended, Failure> {
         let to_lane = attachment.to_lane();
         let mut pass = Pass::Waiting;
@@ -238,7 +235,7 @@ impl Player<'_> {
                 }
                 _ = look.tick(), if self.result.passes > 0 || !self.leads => {
                     let target = Target::Inspection(self.inspection);
-                    // While the cluster changes its leader nobody may answer; the next look is soon.
+                    // Ignore errors, which are expected during a leader election; the next poll retries.
                     if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
                         && case.inspection.as_ref().is_some_and(|case| super::has_passed(self.before, case))
                     {
@@ -271,7 +268,7 @@ impl Player<'_> {
         }
     }
 
-    /// Takes in what the lane says. True: the pass broke off, and the container has to be presented again.
+    /// Handles a message from the lane. Returns `true` if the pass was aborted and the arrival must be reported again.
     fn hear(&mut self, message: ToDevice, pass: &mut Pass) -> Result<bool, Failure> {
         match message {
             ToDevice::Start {
@@ -292,7 +289,7 @@ impl Player<'_> {
                     port_us: 0,
                 };
             }
-            // Sample 0 says that the pass broke off: the container has to be scanned again.
+            // A stop at sample 0 aborts the pass, so the container must be scanned again.
             ToDevice::Stop {
                 inspection,
                 sample: SampleNo(0),
@@ -325,7 +322,7 @@ impl Player<'_> {
                 ..
             } => match self.barrier.judge(lane_epoch, entry, equipment == self.equipment) {
                 Ok(()) => self.result.barrier = Some(open),
-                // That of the container before, which comes again with each attachment.
+                // The order is for the previous container; the lane resends it on every attachment.
                 Err(OrderRefusal::NotThere) => {}
                 Err(stale) => remark(format!("Refused a barrier order: {stale}.")),
             },
@@ -335,7 +332,7 @@ impl Player<'_> {
                 detail,
             } => return self.refused(sequence, reason, detail, pass),
             ToDevice::Continue { .. } | ToDevice::CallUp { .. } => self.crew.progressed(),
-            // Another container's, or of no concern to a device that is attached.
+            // These messages are for another container, or need no action here.
             ToDevice::Start { .. } | ToDevice::Welcome { .. } | ToDevice::Detached { .. } | ToDevice::PassReport(_) => {
             }
         }
@@ -344,7 +341,8 @@ impl Player<'_> {
 
     fn refused(&mut self, sequence: u64, reason: DeviceReason, detail: String, pass: &Pass) -> Result<bool, Failure> {
         let signature = reason == DeviceReason::SignatureInvalid;
-        // Without a pass it is the container that was refused; a refused sample costs certainty, not the pass.
+        // A refusal outside a pass rejects the container and is fatal. A refused sample only weakens the evidence, so
+        // the pass continues.
         if signature || (sequence == 0 && matches!(pass, Pass::Waiting)) {
             let (exit, field) = match reason {
                 DeviceReason::SignatureInvalid => (Exit::Denied, "signature"),
@@ -370,13 +368,13 @@ impl Player<'_> {
         Ok(false)
     }
 
-    /// When there is something to say; none if there is not.
+    /// Returns when the next message is due, or `None` if there is nothing to send.
     fn due(&self, pass: &Pass) -> Option<Instant> {
         match pass {
             Pass::Waiting | Pass::Ended => None,
             Pass::Ending { .. } => Some(Instant::now()),
             Pass::Running { .. } if self.fast => Some(Instant::now()),
-            // A sample is complete at the end of its slice.
+            // A sample is sent at the end of its measurement interval.
             Pass::Running {
                 started, next, port_us, ..
             } => {
@@ -386,7 +384,7 @@ impl Player<'_> {
         }
     }
 
-    /// The next thing to say in a pass; after the last sample, that it was the last.
+    /// Advances the pass and returns its next sample, or `PassEnded` after the last sample.
     fn say(&mut self, pass: &mut Pass) -> FromDevice {
         if let Pass::Running {
             inspection,
@@ -413,7 +411,7 @@ impl Player<'_> {
         }
         let (inspection, number) = match pass {
             Pass::Running { inspection, pass, .. } | Pass::Ending { inspection, pass } => (*inspection, *pass),
-            // Nothing is due then, so that nobody asks.
+            // Not reached: `next_send_time` returns `None` in these states.
             Pass::Waiting | Pass::Ended => (InspectionNo(self.inspection), PassNo(0)),
         };
         *pass = Pass::Ended;
@@ -424,7 +422,7 @@ impl Player<'_> {
     }
 }
 
-/// How long a sample took. An image file does not say, so its strips are sent at once.
+/// Returns a sample's duration in microseconds. Image files have no timing, so their strips are sent without delay.
 pub(super) fn duration_us(sample: &ReadingContent) -> u64 {
     match sample {
         ReadingContent::Radiation(sample) => sample.real_time_us,
@@ -432,7 +430,8 @@ pub(super) fn duration_us(sample: &ReadingContent) -> u64 {
     }
 }
 
-/// Room for one message, once it is due; never if nothing is. None if the stream is gone.
+/// Waits until `due` (forever if `None`), then reserves a slot in the send queue. Returns `None` if the stream is
+/// closed.
 async fn when_due(to_lane: &ToLane, due: Option<Instant>) -> Option<Room<'_>> {
     match due {
         Some(due) => sleep_until(due).await,

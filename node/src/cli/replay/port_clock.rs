@@ -1,11 +1,12 @@
-//! The port's clock, as a device keeps it: set once by the cluster, then running on at the port's speed.
+//! A device's local copy of the port clock. It is synchronised with the cluster once, then advances at the port clock's
+//! speed.
 
 use std::time::Duration;
 
 use portcullis_domain::id::Timestamp;
 use tokio::time::Instant;
 
-/// A clock that shows port time.
+/// Converts between real time and port time, which can run faster in simulations.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PortClock {
     at: Timestamp,
@@ -14,7 +15,7 @@ pub(super) struct PortClock {
 }
 
 impl PortClock {
-    /// A clock that shows `at_ms` now and runs so many thousandths as fast as real time; 0 is taken for 1000.
+    /// Creates a clock that starts at `at_ms`. A `speed_permille` of 1000 is real time, and 0 is treated as 1000.
     pub(super) fn new(at_ms: u64, speed_permille: u32) -> Self {
         let speed_permille = if speed_permille == 0 { 1000 } else { speed_permille };
         Self {
@@ -24,14 +25,14 @@ impl PortClock {
         }
     }
 
-    /// What it shows at a moment of real time.
+    /// Returns the port time at `moment`.
     pub(super) fn at(&self, moment: Instant) -> Timestamp {
         let real_us = u64::try_from(moment.saturating_duration_since(self.set).as_micros()).unwrap_or(u64::MAX);
         let port_ms = u128::from(real_us) * u128::from(self.speed_permille) / 1_000_000;
         self.at.plus_millis(u64::try_from(port_ms).unwrap_or(u64::MAX))
     }
 
-    /// How long in real time the port's clock takes for so many of its microseconds.
+    /// Converts microseconds of port time to a real duration.
     pub(super) fn real(&self, port_us: u64) -> Duration {
         let real_us = u128::from(port_us) * 1000 / u128::from(self.speed_permille);
         Duration::from_micros(u64::try_from(real_us).unwrap_or(u64::MAX))

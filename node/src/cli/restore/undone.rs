@@ -1,4 +1,5 @@
-//! What a restore may have undone: the changes in a newer backup, and the period that no backup covers.
+//! Determines which changes a restore may have lost: those found in a newer backup, and any in the period that no
+//! backup covers.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,17 +32,17 @@ use crate::time::with_day;
 pub(super) struct Undone {
     /// Log time of the restored state.
     restored_until_ms: u64,
-    /// Nothing is known about the time after this.
+    /// Log time after which no backup has any data.
     unknown_after_ms: u64,
     /// The backup that `changes` and `containers` come from.
     newer_backup: Option<String>,
-    /// Why the comparison with newer backups is incomplete.
+    /// The error that prevented a full comparison with newer backups.
     comparison_error: Option<String>,
-    /// In log order.
+    /// Lost changes, in log order.
     changes: Vec<Change>,
     containers: Vec<Stopped>,
     suspended_webhooks: Vec<String>,
-    /// What the new cluster lists for its officers.
+    /// Losses for officers to review in the new cluster.
     #[serde(skip)]
     lost: Vec<Lost>,
     #[serde(skip)]
@@ -57,7 +58,7 @@ struct Change {
     detail: String,
 }
 
-/// A container that is stopped in the newer backup, and at another stage or unknown in the restored one.
+/// A container that is stopped in the newer backup, but unknown or at a different stage in the restored state.
 #[derive(Debug, Serialize)]
 struct Stopped {
     equipment_id: String,
@@ -66,9 +67,11 @@ struct Stopped {
 }
 
 impl Undone {
-    /// Reads a restored data directory of the cluster `former`, and compares it with the backups in `store`, using `scratch` for
-    /// downloads. An unreadable newer backup is only reported: it may be the reason for restoring an older one.
-    /// The result is stored in the data directory for the new cluster.
+    /// Compares a data directory restored from the cluster `former` with the backups in `store`, and saves the losses
+    /// in that directory for the new cluster. Downloads go to `scratch`.
+    ///
+    /// An unreadable newer backup is reported but is not an error, since it may be the reason for restoring an older
+    /// backup.
     pub(super) async fn find(
         data_dir: &Path,
         former: ClusterId,
@@ -121,9 +124,9 @@ impl Undone {
             self.lost.extend(match case.stage {
                 Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
                 _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
-                // Its hold is listed, and lifting that has to release it.
+                // `lost_holds` already lists this hold, and lifting it must be enough to release the container.
                 _ if newer.ledger().release_gate(case) == [Blocker::Stop] => None,
-                // As a review, it would pass for a container that only awaited an analyst.
+                // `Lost::Review` would wrongly suggest that the container was only waiting for an analyst.
                 _ if !case.image_reviews.is_empty() && !case.awaits_only_analyst() => {
                     Some(Lost::hold(case.equipment.clone()))
                 }
@@ -139,7 +142,7 @@ impl Undone {
             let (entry, bytes) = leaf?;
             let leaf: Leaf = from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
             let Some(detail) = describe(&leaf.event) else { continue };
-            // The holds that were still in force are listed already.
+            // `lost_holds` already lists the holds that were still in force.
             if !matches!(leaf.event, Event::HoldPlaced { .. } | Event::StopPlaced { .. }) {
                 self.lost
                     .push(Lost::change(format!("{}: {detail}", with_day(leaf.at.0))));
@@ -155,7 +158,7 @@ impl Undone {
         Ok(())
     }
 
-    /// What the operator has to repeat.
+    /// Returns the operator's steps for redoing the lost changes.
     pub(super) fn steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
         if let Some(why) = &self.comparison_error {
@@ -180,7 +183,7 @@ impl Undone {
         steps
     }
 
-    /// The section with what is known to be undone, if there is anything.
+    /// Renders the changes known to be lost, or returns `None` if there are none.
     pub(super) fn text(&self, layout: Layout) -> Option<String> {
         let containers = self.containers.iter().map(|one| {
             let restored = match one.restored_stage {
@@ -199,7 +202,8 @@ impl Undone {
     }
 }
 
-/// Compares stages and release gates, which also finds the stops that no person ordered, such as conclusions and watch-list hits.
+/// Returns the inspections whose stop was lost, each with its restored stage. Comparing stages and release gates also
+/// finds automatic stops, such as conclusions and watch-list hits.
 fn stopped<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
         let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
@@ -223,7 +227,7 @@ fn stopped<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Opt
     changed.collect()
 }
 
-/// The holds that are in force only in the newer backup, also on containers and bills that are not announced.
+/// Returns the holds that are in force only in the newer backup, including holds on unannounced containers and bills.
 fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
     let holds = |ledger: &Ledger| {
         let customs = ledger
@@ -234,7 +238,8 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
     holds(newer).difference(&holds(restored)).cloned().collect()
 }
 
-/// Describes an event whose loss releases a container, exposes or deletes personal data, or misdirects events.
+/// Describes an event if losing it could release a container, expose or delete personal data, or misdirect webhook
+/// deliveries.
 fn describe(event: &Event) -> Option<String> {
     Some(match event {
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
@@ -253,7 +258,7 @@ fn describe(event: &Event) -> Option<String> {
         Event::ExaminationRecorded {
             equipment, examination, ..
         } if !examination.finds.is_empty() => format!("find in {equipment}"),
-        // An expiry has no reason, and repeats by itself.
+        // An empty reason marks a retention expiry, which the new cluster repeats automatically.
         Event::PersonalDataErased { records, reason } if !reason.is_empty() => {
             format!("erasure (records: {}): {reason}", records.len())
         }

@@ -1,4 +1,4 @@
-//! `portcullis rule test`.
+//! `portcullis rule test`: evaluates a rule against past inspections.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// The most matches that are shown.
+/// Maximum number of matches to show.
 const EXAMPLES: usize = 10;
 
 pub(super) async fn run(
@@ -66,7 +66,7 @@ pub(super) async fn run(
     Ok(Exit::Ok)
 }
 
-/// Inspections, matches and unknown results.
+/// Returns the total numbers of inspections, matches and unknown results.
 fn totals(tested: &v1::TestRuleResponse) -> [u64; 3] {
     tested.counts.iter().fold([0; 3], |[all, matched, unknown], count| {
         [

@@ -1,4 +1,4 @@
-//! `portcullis rule ls` and `rule fields`.
+//! `portcullis rule ls` and `rule fields`: lists targeting rules and the fields available to them.
 
 use portcullis_domain::id::RuleNo;
 use portcullis_domain::targeting::VISIBLE_FINDINGS;
@@ -128,7 +128,7 @@ fn state(rule: &v1::TargetingRule) -> String {
         .to_ascii_lowercase()
 }
 
-/// Whole days are shown as `--from` and `--until` take them: both inclusive.
+/// Formats a rule's validity period. Whole days are inclusive at both ends, matching `--from` and `--until`.
 fn validity(rule: &v1::TargetingRule) -> String {
     let definition = definition(rule);
     let shown = |ms: u64, day: u64| match ms % time::DAY_MS {

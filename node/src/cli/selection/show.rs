@@ -1,4 +1,4 @@
-//! `portcullis selection show`.
+//! `portcullis selection show`: explains a container's selection and verifies its random draw.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
@@ -37,12 +37,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, inspection: u64)
             Exit::VerificationFailed,
             format!("the draw of insp-{inspection} does not verify"),
         );
-        return Err(failure.next("compare with the answer of another node (--endpoint), and tell an auditor"));
+        return Err(failure.next("compare with another node's response (--endpoint), and notify an auditor"));
     }
     Ok(Exit::Ok)
 }
 
-/// Whether the proof is valid for this container, and gives the input and the numbers that the node states.
+/// Returns whether the proof is valid for this container and matches the input and numbers reported by the node.
 fn verifies(container: &str, stated: &v1::DrawProof) -> bool {
     let (Ok(container), Ok(key), Ok(proof)) = (
         EquipmentId::new(container),
@@ -118,7 +118,7 @@ fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String
         ("Extra sensors", sensors(&selection.sensors)),
         ("Passive checks", sensors(&selection.passive)),
     ]);
-    // Only a selective policy computes a risk.
+    // Only policies with a `[selection]` section compute a risk score.
     if selection.draw.is_some() {
         let history = match selection.trader_visits {
             0 => "no earlier visits".to_owned(),

@@ -1,4 +1,4 @@
-//! `portcullis selection status`.
+//! `portcullis selection status`: shows the use of the scan budget and the settings of the random draw.
 
 use portcullis_proto::v1;
 

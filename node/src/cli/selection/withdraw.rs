@@ -1,4 +1,4 @@
-//! `portcullis selection withdraw`.
+//! `portcullis selection withdraw`: withdraws an incorrect find or watch list from all containers that it stops.
 
 use clap::Args;
 use portcullis_proto::v1;
@@ -13,7 +13,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// The find or watch list that is withdrawn.
+/// The find or watch list to withdraw.
 #[derive(Debug, Clone, Args)]
 pub struct WithdrawCauseArgs {
     /// Container or inspection, such as insp-7, whose find was wrong. Correct its examination or reverse its seizure first.
@@ -27,7 +27,7 @@ pub struct WithdrawCauseArgs {
     /// Watch list that was wrong. It is removed, and its open hits are dismissed.
     #[arg(long, value_name = "NAME")]
     list: Option<String>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Request options.

@@ -1,4 +1,4 @@
-//! `portcullis vessel move` and `cancel`.
+//! `portcullis vessel move` and `cancel`: moves or withdraws the containers expected from a vessel call.
 
 use clap::Args;
 use portcullis_proto::v1;
@@ -13,15 +13,15 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::Output;
 
-/// The call that is moved or cancelled.
+/// The vessel call to move or cancel.
 #[derive(Debug, Clone, Args)]
 pub struct CallChangeArgs {
     /// The vessel, the voyage or both, as in `vessel show`, or the ID from `vessel ls`.
     call: String,
-    /// Terminal where it was expected, if it calls at several.
+    /// Terminal where the vessel was expected, if it calls at several.
     #[arg(long)]
     terminal: Option<String>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Request options.
@@ -29,7 +29,7 @@ pub struct CallChangeArgs {
     options: RequestOptions,
 }
 
-/// Without a destination, the call is cancelled.
+/// Moves the vessel call to the terminal `to`, or cancels it if `to` is `None`.
 pub(super) async fn run(
     cluster: &Cluster,
     output: &mut Output,

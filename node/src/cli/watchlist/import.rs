@@ -1,4 +1,4 @@
-//! `portcullis watchlist import`.
+//! `portcullis watchlist import`: uploads the files of a watch list to the cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -20,18 +20,18 @@ use crate::output::{Output, remark};
 /// The arguments of `portcullis watchlist import`.
 #[derive(Debug, Clone, Args)]
 pub struct ImportArgs {
-    /// Name of the list, such as ofac. It is kept in the log.
+    /// Name of the list, such as ofac. It is recorded in the log.
     name: String,
     /// All files of the list: OFAC, UN, EU or OpenSanctions files, or your own CSV or xlsx.
     #[arg(value_name = "FILE", required = true, num_args = 1..=MAX_FILES)]
     files: Vec<PathBuf>,
-    /// Raise an alarm after this many days without an import. Default: as before, or 30 for a new list.
+    /// Raise an alarm after this many days without an import. Default: unchanged, or 30 for a new list.
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..))]
     max_age_days: Option<u32>,
     /// Accept a version that has lost over 10 % of its entries, names or identifiers, or a file that may be truncated.
     #[arg(long)]
     allow_shrink: bool,
-    /// The lowest score of a name hit, 50 to 100; see `evaluate names --list`. Default: as before, or 70 for a new list.
+    /// Minimum score for a name hit, 50 to 100; see `evaluate names --list`. Default: unchanged, or 70 for a new list.
     #[arg(long, value_name = "SCORE", value_parser = clap::value_parser!(u32).range(50..=100))]
     threshold: Option<u32>,
     /// Request options.
@@ -46,7 +46,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         let content = offline::read(path)?;
         bytes += content.len();
         if bytes > MAX_IMPORT_BYTES {
-            let why = format!("the files of one list may have {} MiB together", MAX_IMPORT_BYTES >> 20);
+            let why = format!("the files of one list must not exceed {} MiB in total", MAX_IMPORT_BYTES >> 20);
             return Err(files::failure(path, why).next("import them as several lists"));
         }
         uploads.push(v1::WatchlistFile {
@@ -62,20 +62,20 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         allow_shrink: args.allow_shrink,
         threshold: args.threshold,
     };
-    // The upload and the parsing come on top of an ordinary request: a second for each MiB.
+    // Extend the timeout by one second per MiB for uploading and parsing.
     let timeout = global.timeout.saturating_add(Duration::from_secs((bytes >> 20) as u64));
     let imported = Cluster::new(&global.endpoints, timeout)?.ask(&request).await?;
     for warning in &imported.warnings {
         remark(format!("warning: {}", plain(warning)));
     }
     let (name, entries, version) = (&args.name, imported.entries, short(&imported.version));
-    // A node of an earlier release skips the field that it does not know.
+    // Older nodes ignore the `threshold` field and return 0.
     let threshold = match imported.threshold {
         0 => u32::from(DEFAULT_THRESHOLD),
         threshold => threshold,
     };
     if args.threshold.is_some_and(|wanted| wanted != threshold) {
-        let why = format!("{name} is imported, but with threshold {threshold}: the node's release has no other");
+        let why = format!("{name} is imported, but with threshold {threshold}: the node's version supports no other");
         let next = "upgrade every node, run `portcullis cluster upgrade finish`, and import it again";
         return Err(Failure::new(Exit::Error, why).field("--threshold").next(next));
     }

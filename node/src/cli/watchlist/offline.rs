@@ -16,7 +16,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::{Output, remark};
 
-/// `portcullis evaluate names`.
+/// Arguments of `portcullis evaluate names`.
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateNamesArgs {
     /// CSV file with the columns name1, name2, is_match and, optionally, schema.
@@ -28,7 +28,7 @@ pub struct EvaluateNamesArgs {
     /// Text file of party names from your own declarations, one on each line.
     #[arg(long, value_name = "FILE", requires = "list", conflicts_with_all = ["pairs", "threshold"])]
     names: Option<PathBuf>,
-    /// The lowest score of a hit.
+    /// Minimum score for a hit.
     #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
     threshold: u8,
 }
@@ -128,7 +128,7 @@ fn score_pairs(output: &mut Output, pairs: &Path, threshold: u8) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-/// Reads at most one byte past the limit, which the list reader then refuses.
+/// Reads a file, up to one byte more than the size limit, so that the list parser can reject oversized files.
 pub(super) fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     std::fs::File::open(path)

@@ -1,11 +1,11 @@
-//! Watch lists and hits as text.
+//! Renders watch lists and hits as text.
 
 use portcullis_proto::v1;
 use portcullis_watchlist::CurvePoint;
 
 use crate::layout::{Column, Layout, short};
 
-/// A matching entry, from a file or from the cluster.
+/// Display data for a matching list entry, from either a file or the cluster.
 pub(super) struct Shown<'a> {
     pub(super) list: &'a str,
     pub(super) id: &'a str,
@@ -63,7 +63,7 @@ impl<'a> Shown<'a> {
     }
 }
 
-/// The result for one name or identifier.
+/// Renders the hits for one name or identifier.
 pub(super) fn check(query: &str, hits: &[Shown<'_>], omitted: u32, layout: Layout) -> String {
     let query = query.escape_debug();
     let title = match (hits.len(), omitted) {
@@ -126,7 +126,7 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
     parts.join("\n\n")
 }
 
-/// One row for each hit.
+/// Renders a table with one row per hit.
 pub(super) fn hit_table(response: &v1::ListHitsResponse, layout: Layout) -> String {
     let titles = [
         "INSPECTION",

@@ -15,7 +15,8 @@ use crate::output::remark;
 
 const KEPT_LINES: usize = 30;
 const ERROR_PREFIX: &str = "error: ";
-/// How long a process may stay silent after its error. One that is blocked on a hung mount may never exit.
+/// Maximum wait for more output after the process has printed an error. A process blocked on a hung mount may never
+/// exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>) -> Result<(), Failure> {
@@ -61,7 +62,7 @@ pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>
     Err(Failure::new(Exit::Error, cause(&Vec::from(messages).join("\n"))))
 }
 
-/// Reads a line such as `Copying readings: 12 of 40`, which `commission` prints when stderr is no terminal.
+/// Parses a line such as `Copying readings: 12 of 40`, which `commission` prints when stderr is not a terminal.
 fn parse_progress(line: &str) -> Option<Progress> {
     let (step, counts) = line.split_once(": ")?;
     let (done, total) = counts.split_once(" of ")?;
@@ -72,8 +73,8 @@ fn parse_progress(line: &str) -> Option<Progress> {
     })
 }
 
-/// Shortens an error message to one line that the ledger accepts. It keeps the first line and as many of the last ones as fit,
-/// since those say what to do.
+/// Shortens an error message to a single line within the ledger's length limit. Keeps the first line and as many
+/// trailing lines as fit, because they contain the advice.
 pub(super) fn cause(message: &str) -> String {
     let lines = message.trim_start_matches(ERROR_PREFIX).lines().map(str::trim);
     let mut lines =
@@ -88,7 +89,7 @@ pub(super) fn cause(message: &str) -> String {
     cause
 }
 
-/// Rewords or drops a line about a flag, because a job's requester has only the console's form.
+/// Rewords or drops a line that mentions a command-line flag, because users request jobs through the web console.
 fn without_flags(line: &str) -> Option<String> {
     if line.is_empty() || line.starts_with("where: --") || line.ends_with("--release-unseen") {
         return None;

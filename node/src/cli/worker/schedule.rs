@@ -1,13 +1,15 @@
-//! Decides when the nightly backup and the weekly test restore are due. The history is the cluster's, so workers keep no state.
+//! Decides when the nightly backup and the weekly test restore are due. The job history is stored in the cluster, so
+//! workers are stateless.
 
 use portcullis_proto::v1::{self, JobKind, JobState};
 
 const HOUR_MS: u64 = 3_600_000;
 const BACKUP_RETRY_MS: u64 = HOUR_MS;
-/// Less than a week, so that the seventh nightly backup is tested however long each one takes.
+/// Slightly less than a week, so that every seventh nightly backup is tested even if backup durations vary.
 const TEST_INTERVAL_MS: u64 = (7 * 24 - 12) * HOUR_MS;
 
-/// The job to request now. `slot_ms` is the latest scheduled time, and `started_ms` the start of this worker.
+/// Returns the job to request now, if any. `slot_ms` is the most recent scheduled backup time, and `started_ms` is this
+/// worker's start time.
 pub(super) fn due(jobs: &v1::ListJobsResponse, slot_ms: u64, started_ms: u64) -> Option<JobKind> {
     let latest = |kind: JobKind| jobs.jobs.iter().find(|job| job.kind() == kind);
     let (backup, test) = (latest(JobKind::Backup), latest(JobKind::TestRestore));

@@ -1,4 +1,4 @@
-//! The command line of a phased rollout.
+//! Command-line arguments for phased policy rollouts.
 
 use std::path::PathBuf;
 
@@ -8,7 +8,7 @@ use portcullis_proto::v1;
 
 use crate::cli::request::RequestOptions;
 
-/// The commands of `portcullis policy` that roll a candidate out.
+/// The `portcullis policy` subcommands for rolling out a candidate policy.
 #[derive(Debug, Clone, Subcommand)]
 pub enum RolloutCommand {
     /// Store a policy, its models and its evaluation as a candidate, without running it.
@@ -31,7 +31,7 @@ Example:
         /// The candidate.
         #[command(flatten)]
         candidate: CandidateArgs,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
         /// Request options.
@@ -57,7 +57,7 @@ Examples:
         /// Acceptable hold rates in percent, such as 2..15; by default the 95 % interval of the evaluation.
         #[arg(long, value_name = "LOW..HIGH", value_parser = parse_band)]
         hold_rate: Option<v1::HoldRateBand>,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         reason: String,
         /// Request options.
@@ -68,7 +68,7 @@ Examples:
     Rollout,
     /// End the shadow or canary run.
     Stop {
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -83,7 +83,7 @@ Example:
         /// Policy file (TOML), or the digest of a policy in the cluster (8 digits are enough).
         #[arg(value_name = "FILE|DIGEST")]
         policy: String,
-        /// What you checked, kept in the log.
+        /// The checks that you made, recorded in the log.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.
@@ -111,7 +111,7 @@ pub struct CandidateArgs {
     pub(in crate::cli) evaluation: Option<PathBuf>,
 }
 
-/// `portcullis policy require`.
+/// Arguments of `portcullis policy require`.
 #[derive(Debug, Clone, Args)]
 #[command(group(
     ArgGroup::new("checkpoints")
@@ -138,7 +138,7 @@ pub struct RequireArgs {
     /// Require nothing.
     #[arg(long, conflicts_with_all = ["evaluation", "shadow", "shadow_containers", "second_approver", "fairness"])]
     none: bool,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long, value_name = "TEXT")]
     pub(super) reason: String,
     /// Request options.
@@ -146,7 +146,7 @@ pub struct RequireArgs {
     pub(super) options: RequestOptions,
 }
 
-/// A fraction from 0 to 1 in millionths.
+/// Converts a fraction to parts per million. Returns `None` unless it is between 0 and 1.
 #[allow(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
@@ -176,7 +176,8 @@ fn parse_band(text: &str) -> Result<v1::HoldRateBand, &'static str> {
     }
 }
 
-/// Milliseconds. A unit is required, because a checkpoint of 7 seconds is not one of 7 days.
+/// Parses a duration into milliseconds. The unit is required, so that `7` cannot be misread as seconds when days were
+/// meant.
 fn parse_period(text: &str) -> Result<u64, &'static str> {
     const DAY_MS: u64 = 86_400_000;
     let units = [("d", DAY_MS), ("h", 3_600_000), ("m", 60_000), ("s", 1000)];

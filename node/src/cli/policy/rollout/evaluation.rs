@@ -11,7 +11,7 @@ use super::args::ppm;
 use crate::cli::files;
 use crate::failure::Failure;
 
-/// The evaluation in a report, which must be about this policy.
+/// Reads the evaluation from a report file. Fails if the report is for a different policy.
 pub(super) fn read(file: &Path, policy: Digest) -> Result<v1::PolicyEvaluation, Failure> {
     parse(&files::read(file)?, policy).map_err(|what| {
         files::failure(file, what).next("give the report.json that `portcullis commission` wrote with this policy")

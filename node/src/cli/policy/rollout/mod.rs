@@ -1,4 +1,4 @@
-//! Rolling a candidate policy out: `propose`, `shadow`, `canary`, `rollout`, `stop`, `approve` and `require`.
+//! Policy rollout commands: `propose`, `shadow`, `canary`, `rollout`, `stop`, `approve` and `require`.
 
 mod args;
 mod evaluation;
@@ -37,7 +37,7 @@ pub(in crate::cli) async fn propose_trained(
     })
 }
 
-/// A candidate as it was read. Nothing has been sent yet.
+/// A candidate policy that has been loaded but not yet submitted to the cluster.
 pub(super) struct Candidate {
     name: PolicyName,
     pub(super) policy: Policy,
@@ -75,7 +75,8 @@ impl Candidate {
         Ok(cluster.ask(&request).await?.applied)
     }
 
-    /// The proposal that precedes the request proper. It is idempotent, so it leaves `--request-id` to that request.
+    /// Proposes the candidate ahead of the main request. Proposals are idempotent, so `--request-id` is reserved for
+    /// the main request.
     async fn store(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
         let options = RequestOptions {
             request_id: None,
@@ -91,7 +92,8 @@ impl Candidate {
         Ok(())
     }
 
-    /// Stores what an activation needs. Without an evaluation that is only the models, which every cluster version takes.
+    /// Uploads the models and, if there is an evaluation, proposes the candidate. Without an evaluation this works on
+    /// every cluster version.
     pub(super) async fn prepare(&self, cluster: &Cluster, options: &RequestOptions) -> Result<(), Failure> {
         self.upload(cluster, options).await?;
         if self.evaluation.is_some() {
@@ -104,7 +106,7 @@ impl Candidate {
         json!({ "digest": self.policy.digest().to_string(), "name": self.policy.name })
     }
 
-    /// The interval of its evaluation, given now or recorded earlier.
+    /// Returns the hold rate interval from `--evaluation`, or else from the evaluation recorded in the cluster.
     async fn band(&self, cluster: &Cluster) -> Result<v1::HoldRateBand, Failure> {
         let evaluation = match &self.evaluation {
             Some(given) => Some(given.clone()),
@@ -115,7 +117,7 @@ impl Candidate {
             }
         };
         evaluation.and_then(|one| one.interval).ok_or_else(|| {
-            Failure::usage("--hold-rate", "the policy has no evaluation that could give the band")
+            Failure::usage("--hold-rate", "the policy has no evaluation to derive the band from")
                 .next("give --hold-rate LOW..HIGH, or --evaluation FILE")
         })
     }

@@ -1,4 +1,4 @@
-//! `portcullis policy rollout`.
+//! `portcullis policy rollout`: shows the current rollout, the candidates and the activation requirements.
 
 use portcullis_domain::rollout::Percent;
 use portcullis_proto::v1;
@@ -11,7 +11,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
 
-/// The text shows the latest so many disagreements.
+/// Text output is limited to this many of the most recent disagreements.
 const SHOWN_MAX: usize = 20;
 
 pub(super) async fn get(cluster: &Cluster) -> Result<v1::GetRolloutResponse, Failure> {
@@ -27,7 +27,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-/// How a candidate runs, as a phrase.
+/// Describes whether a candidate runs in shadow or as a canary, as a sentence fragment.
 pub(super) fn mode(canary: Option<&v1::Canary>) -> String {
     let Some(canary) = canary else {
         return "in shadow".to_owned();
@@ -45,7 +45,7 @@ pub(super) fn mode(canary: Option<&v1::Canary>) -> String {
     )
 }
 
-/// The required checkpoints, as a list.
+/// Formats the activation requirements as a comma-separated list.
 pub(super) fn checkpoints(required: v1::RolloutRequirements) -> String {
     let containers = required.shadow_containers;
     let each = [
