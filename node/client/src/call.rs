@@ -1,5 +1,5 @@
-//! One call to one node. The request and its answer travel as bytes, so that what carries them is compiled once and not anew
-//! for each method.
+//! Unary gRPC calls to a single node. Requests and responses are passed as bytes, so the transport code is compiled
+//! once instead of once per method.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-/// The longest answer that is taken, bytes: a page of inspections with everything that is known of them.
+/// Large enough for a page of inspections with full details.
 const ANSWER_MAX: usize = 64 << 20;
-/// The upload of a larger request does not count against its timeout.
+/// For requests above this size, upload time does not count towards the timeout.
 const SMALL_REQUEST_BYTES: usize = 32 << 10;
 
-/// Takes messages as bytes and gives them as bytes.
+/// A pass-through codec for already encoded messages.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Raw;
 
@@ -58,7 +58,7 @@ impl Decoder for Raw {
     }
 }
 
-/// Asks a node, which may be silent for `limit`. A status is its refusal, or that it did not answer.
+/// Sends `request` to a node. Fails if the node returns an error or the call makes no progress for `idle_timeout`.
 pub async fn call<R: Call>(node: &Channel, request: &R, limit: Duration) -> Result<R::Answer, Status> {
     let body = Bytes::from(request.encode_to_vec());
     decode(call_raw(node.clone(), R::METHOD, body, limit).await?)
@@ -68,7 +68,7 @@ pub(crate) fn decode<A: Message + Default>(answer: Bytes) -> Result<A, Status> {
     A::decode(answer).map_err(|error| Status::internal(format!("the response cannot be decoded: {error}")))
 }
 
-/// The same for a request that is encoded already.
+/// Like `call`, for a request that is already encoded.
 pub fn call_raw(
     node: Channel,
     method: &'static str,

@@ -1,4 +1,4 @@
-//! How a node is reached by whatever is none.
+//! Builds gRPC endpoints and channels for connecting a client to a node.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,26 +8,25 @@ use tonic::transport::{Channel, Endpoint};
 
 use crate::identity::{connect_lazy, is_encrypted, request};
 
-/// A node that does not take the connection by then is given up. Without encryption it is on this machine.
+/// Short, because plaintext connections are always to the local machine.
 const CONNECT_WITHIN: Duration = Duration::from_millis(500);
-/// The same with the TLS handshake, over a satellite link too.
+/// Allows for a TLS handshake, even over a satellite link.
 const CONNECT_ENCRYPTED_WITHIN: Duration = Duration::from_secs(3);
-/// An open connection is tried this often, so that streams go on elsewhere within seconds when a node hangs.
+/// Frequent enough that streams fail over within seconds when a node hangs.
 const PING_EVERY: Duration = Duration::from_secs(1);
-/// A connection is dead that does not answer a ping by then.
 const PONG_WITHIN: Duration = Duration::from_secs(2);
 
-/// A text that is no address of a node.
+/// The error returned for a malformed or unusable node address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{address:?} cannot be reached: {why}")]
 pub struct InvalidAddress {
-    /// As it was written.
+    /// The rejected address.
     pub address: String,
-    /// What is wrong with it.
+    /// The reason for the rejection.
     pub why: String,
 }
 
-/// The settings of every connection to a node, for an address as people write it: `HOST:PORT`, with or without `http://`.
+/// Parses `HOST:PORT`, with or without `http://`, into an endpoint with the standard timeouts and keep-alive settings.
 pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
     let address = address.trim();
     let invalid = |why: &str| InvalidAddress {
@@ -38,7 +37,7 @@ pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
         true => address.to_owned(),
         false => format!("http://{address}"),
     };
-    // Encryption comes with the certificate, and tonic is not told of it.
+    // Our own connector handles TLS, based on the credentials, so tonic always gets an `http://` URL.
     let url = match url.strip_prefix("https://") {
         Some(address) if is_encrypted() => format!("http://{address}"),
         Some(_) => {
@@ -69,8 +68,8 @@ pub fn endpoint(address: &str) -> Result<Endpoint, InvalidAddress> {
         .keep_alive_while_idle(true))
 }
 
-/// A channel that connects when it is used, and again when the node is back. An address that is none is like one where nobody
-/// listens: each call fails.
+/// Returns a channel that connects on first use and reconnects automatically. If `address` is invalid, logs an error
+/// and returns a channel on which every call fails.
 pub fn channel(address: impl fmt::Display) -> Channel {
     let nobody = |invalid| {
         tracing::error!("{invalid}");
@@ -79,14 +78,14 @@ pub fn channel(address: impl fmt::Display) -> Channel {
     connect_lazy(&endpoint(&address.to_string()).unwrap_or_else(nobody))
 }
 
-/// A request with a deadline that the node sees.
+/// Builds a request with a gRPC deadline, which is sent to the node.
 pub fn within<M>(message: M, limit: Duration) -> Request<M> {
     let mut request = request(message);
     request.set_timeout(limit);
     request
 }
 
-/// The error and its causes in one line.
+/// Formats an error and its sources on one line.
 pub fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();

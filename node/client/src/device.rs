@@ -1,6 +1,7 @@
-//! A device of a lane, as its vendor would write it: it attaches, answers pings, and numbers and signs its readings.
+//! The device side of the lane protocol, as a vendor's driver would implement it: attaching to a lane, responding to
+//! pings, and numbering and signing readings.
 //!
-//! Which barrier orders the device at a barrier obeys is `portcullis_domain::barrier`.
+//! See `portcullis_domain::barrier` for the rules on which orders a barrier controller must obey.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -21,10 +22,10 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-/// A node pings several times a second; one that is silent for longer is given up.
+/// Nodes ping several times a second, so a node that is silent for this long is considered lost.
 const SILENCE: Duration = Duration::from_millis(2500);
 
-/// Signs a reading as its device.
+/// Encodes a reading and signs it with the device's key.
 pub fn sign(key: &SigningKey, reading: &Reading) -> SignedReading {
     let mut signed = SignedReading {
         body: encode_reading(reading),
@@ -34,7 +35,7 @@ pub fn sign(key: &SigningKey, reading: &Reading) -> SignedReading {
     signed
 }
 
-/// What makes readings a device's own: its id, this start of it, its key, and the number of the last one.
+/// Assigns sequence numbers to a device's readings and signs them. Valid for one boot of the device.
 #[derive(Debug)]
 pub struct Author {
     id: DeviceId,
@@ -44,7 +45,7 @@ pub struct Author {
 }
 
 impl Author {
-    /// A device that has just started; `boot` grows with each start.
+    /// Creates a signer for a device that has just started. `boot` must increase with each restart.
     pub fn new(id: DeviceId, boot: u64, key: SigningKey) -> Self {
         Self {
             id,
@@ -54,22 +55,23 @@ impl Author {
         }
     }
 
-    /// The device.
+    /// Returns the device id.
     pub fn id(&self) -> &DeviceId {
         &self.id
     }
 
-    /// This start of the device.
+    /// Returns the device's boot number.
     pub fn boot(&self) -> u64 {
         self.boot
     }
 
-    /// Its public key.
+    /// Returns the device's public key.
     pub fn public_key(&self) -> [u8; 32] {
         self.key.verifying_key().to_bytes()
     }
 
-    /// The next reading. What is measured between passes belongs to none, and may name a container or none.
+    /// Builds and signs the next reading. For measurements between passes, `pass` is `None` and `equipment` is
+    /// optional.
     pub fn reading(
         &self,
         content: ReadingContent,
@@ -96,7 +98,8 @@ impl Author {
         if signed.body.len() <= READING_BODY_MAX {
             return signed;
         }
-        // The sums of the channels are in the counts: what is lost is the resolution, not the reading.
+        // The reading is too large, so drop the spectra. The counts already hold the channel totals, so only energy
+        // resolution is lost.
         if let ReadingContent::Radiation(sample) = &mut reading.content {
             sample
                 .detectors
@@ -107,12 +110,12 @@ impl Author {
     }
 }
 
-/// The way from a device to its lane, while it is attached.
+/// Sends messages from an attached device to its lane.
 #[derive(Debug, Clone)]
 pub struct ToLane(mpsc::Sender<pb::DeviceMessage>);
 
 impl ToLane {
-    /// Says something, once there is room. False: the attachment is over.
+    /// Sends a message, waiting for buffer capacity. Returns `false` if the device is no longer attached.
     pub async fn say(&self, message: FromDevice) -> bool {
         match self.room().await {
             Some(room) => room.say(message),
@@ -121,7 +124,8 @@ impl ToLane {
         true
     }
 
-    /// Room for one message, for whoever makes it only then; none if the attachment is over.
+    /// Reserves capacity for one message, so that the caller can defer building it. Returns `None` if the device is no
+    /// longer attached.
     pub async fn room(&self) -> Option<Room<'_>> {
         self.0.reserve().await.ok().map(Room)
     }
@@ -133,12 +137,12 @@ impl From<mpsc::Sender<pb::DeviceMessage>> for ToLane {
     }
 }
 
-/// Room for one message to the lane.
+/// Reserved capacity for one message to the lane.
 #[derive(Debug)]
 pub struct Room<'a>(mpsc::Permit<'a, pb::DeviceMessage>);
 
 impl Room<'_> {
-    /// Fills it.
+    /// Sends `message` using the reserved capacity.
     pub fn say(self, message: FromDevice) {
         self.0.send(encode_device_message(&DeviceFrame::Message(message)));
     }
@@ -150,28 +154,28 @@ pub struct Attachment {
     to_lane: ToLane,
     from_lane: Streaming<pb::LaneMessage>,
     heard: Instant,
-    /// The nonce of a ping that waits for its answer.
+    /// The nonce of a ping that still needs a pong.
     pinged: Option<u64>,
 }
 
-/// Why an attachment is over.
+/// The reason an attachment ended.
 #[derive(Debug, Clone)]
 pub enum Detached {
-    /// The lane gave the device up, for this reason.
+    /// The lane detached the device.
     ByLane(DeviceReason),
-    /// The stream broke, or its node fell silent.
+    /// The stream failed or the node stopped responding.
     Lost(Status),
 }
 
 impl Attachment {
-    /// Attaches through a node, which has so long to answer. So many messages, at least one, may wait for the socket. The status
-    /// is the node's refusal, or that it did not answer.
+    /// Attaches through `node`, with a send buffer of `capacity` messages (at least 1). Fails if the node rejects the
+    /// device or does not respond within `open_timeout`.
     pub async fn open(node: Channel, hello: Hello, waiting: usize, within: Duration) -> Result<Self, Status> {
         let (to_lane, messages) = mpsc::channel(waiting);
-        // There is room: nothing was sent yet.
+        // Cannot fail, because the channel is still empty.
         let _ = to_lane.try_send(encode_device_message(&DeviceFrame::Hello(hello)));
         let mut client = LaneServiceClient::new(node);
-        // A deadline on the wire would end the stream itself; what is limited is the wait for it.
+        // Use a local timeout, because a gRPC deadline would also end the established stream.
         match timeout(within, client.attach(ReceiverStream::new(messages))).await {
             Ok(answer) => Ok(Self {
                 to_lane: ToLane(to_lane),
@@ -185,8 +189,9 @@ impl Attachment {
         }
     }
 
-    /// Attaches where the lane runs, so that the loss of any other node does not concern the device; through `asked` if that
-    /// node cannot be reached from here. `reach` gives the connection to the node that runs the lane.
+    /// Attaches directly to the node that runs the lane (its home), so that failures of other nodes do not affect the
+    /// device. Falls back to relaying through `seed_node` if the home node is unreachable. `connect_home` returns a
+    /// channel to the home node.
     pub async fn open_at_home(
         asked: Channel,
         reach: impl Fn(&LaneHome) -> Channel,
@@ -207,7 +212,8 @@ impl Attachment {
                 Err(refused) => refused,
             };
             let home = LaneHome::from_status(&refused).ok_or(refused)?;
-            // Named again, the lane has not moved: it cannot be reached from here.
+            // A second redirect to the same node means that the lane has not moved, so that node is unreachable from
+            // here.
             if missed.as_ref() == Some(&home) {
                 return open(asked, false).await;
             }
@@ -218,13 +224,13 @@ impl Attachment {
         }
     }
 
-    /// The way to the lane, for whoever measures beside whoever listens.
+    /// Returns a sender, so that one task can send readings while another receives messages.
     pub fn to_lane(&self) -> ToLane {
         self.to_lane.clone()
     }
 
-    /// The lane's next message. Pings are answered here, so that a device has to ask again and again. Nothing is lost when the
-    /// wait is given up.
+    /// Receives the lane's next message. Also responds to pings, so it must be called continuously. This method is
+    /// cancel safe.
     pub async fn next(&mut self) -> Result<ToDevice, Detached> {
         loop {
             if let Some(nonce) = self.pinged {
@@ -244,7 +250,7 @@ impl Attachment {
                 Ok(LaneFrame::Ping(nonce)) => self.pinged = Some(nonce),
                 Ok(LaneFrame::Message(ToDevice::Detached { reason })) => return Err(Detached::ByLane(reason)),
                 Ok(LaneFrame::Message(message)) => return Ok(message),
-                // A later release may say more than this one knows.
+                // A newer node may send message types that this version does not support.
                 Err(invalid) => tracing::warn!(%invalid, "a message from the lane could not be decoded"),
             }
         }
@@ -307,7 +313,7 @@ mod tests {
         let signed = author().reading(counts(65_536), Timestamp(9), None, None, SampleNo(1));
         assert!(signed.body.len() < READING_BODY_MAX);
         let ReadingContent::Radiation(sample) = decode_reading(&signed.body).unwrap().content else {
-            panic!("it is radiation");
+            panic!("expected a radiation reading");
         };
         assert!(
             sample

@@ -1,4 +1,4 @@
-//! Who this process is to the nodes that it speaks to: by its certificate, or by the session of a person who has logged in.
+//! Process-wide credentials for authenticating to nodes: a client certificate or a user's login session.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -12,27 +12,27 @@ use tonic::codegen::http::Uri;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::{Channel, Endpoint, Error};
 
-/// Begins the file of a session. Its secret follows, and then the authorities of the nodes.
+/// In a session file, this prefix is followed by the session secret and then the nodes' CA certificates.
 const SESSION: &str = "portcullis-session ";
 
-/// A process is one speaker: everything in it connects under the same name.
+/// Shared by all connections in this process.
 static SPEAKER: OnceLock<Speaker> = OnceLock::new();
 
-/// Who connects.
+/// The credentials that a client presents to nodes.
 #[derive(Debug, Clone)]
 pub enum Speaker {
-    /// Whoever this certificate names.
+    /// An mTLS client certificate.
     Certificate(Identity),
-    /// Somebody who has logged in or is about to, or whose certificate only the nodes can map to a name.
+    /// A user who has logged in or is about to, or whose certificate only the nodes can map to a name.
     Person {
-        /// Knows the nodes; connections are not encrypted without it.
+        /// The TLS configuration for verifying nodes. Connections are plaintext if `None`.
         visitor: Option<Visitor>,
-        /// Shown with each call.
+        /// The session token sent with each request.
         session: Option<Session>,
     },
 }
 
-/// The secret of a session.
+/// A session's secret bearer token.
 #[derive(Clone)]
 pub struct Session(AsciiMetadataValue);
 
@@ -43,24 +43,24 @@ impl std::fmt::Debug for Session {
 }
 
 impl Speaker {
-    /// Reads a certificate, or what `portcullis login` has written.
+    /// Reads a certificate file, or a session file written by `portcullis login`.
     ///
     /// # Errors
-    /// When the file is neither.
+    /// Fails if the file is not a valid certificate or session file.
     pub fn read(path: &Path) -> Result<Self, FileError> {
         Self::read_with(path, Vec::new())
     }
 
-    /// The same, with rules that say which certificates of another CA are those of nodes.
+    /// Like `read`, with `rules` for recognising node certificates issued by an external CA.
     ///
     /// # Errors
-    /// As [`Speaker::read`].
+    /// See [`Credentials::read`].
     pub fn read_with(path: &Path, rules: Vec<NameRule>) -> Result<Self, FileError> {
         let Some(secret) = read_session(path)? else {
             let files = Files::one(path);
             return match Identity::read(files.clone(), rules.clone()) {
                 Ok(identity) => Ok(Self::Certificate(identity)),
-                // What its certificate is worth is the nodes' to say.
+                // Present the certificate anyway, and let the nodes validate it.
                 Err(_) => Ok(Self::Person {
                     visitor: Some(Visitor::presenting(&files)?.with_rules(rules)),
                     session: None,
@@ -72,17 +72,17 @@ impl Speaker {
             why: "the session in this file is corrupt; log in again".to_owned(),
         })?;
         Ok(Self::Person {
-            // Without authorities it is one on this machine.
+            // A session file without CA certificates is for a plaintext cluster on this machine.
             visitor: Visitor::believing(path).ok().map(|visitor| visitor.with_rules(rules)),
             session: Some(Session(session)),
         })
     }
 }
 
-/// The secret in the file of a session; `None` for a file of something else.
+/// Reads the secret from a session file. Returns `None` if `path` is not a session file.
 ///
 /// # Errors
-/// When others may read it.
+/// Fails if the file is readable by other users.
 pub fn read_session(path: &Path) -> Result<Option<String>, FileError> {
     let begins = std::fs::read(path).is_ok_and(|content| content.starts_with(SESSION.as_bytes()));
     match begins {
@@ -91,17 +91,17 @@ pub fn read_session(path: &Path) -> Result<Option<String>, FileError> {
     }
 }
 
-/// The file of a session.
+/// Returns the contents of a session file.
 pub fn session_file(secret: &str, authorities: &str) -> String {
     format!("{SESSION}{secret}\n{authorities}")
 }
 
-/// Connects under this name from now on. Only the first call counts.
+/// Sets the credentials for all subsequent connections. Only the first call has an effect.
 pub fn identify(speaker: Speaker) {
     let _ = SPEAKER.set(speaker);
 }
 
-/// Whether connections are encrypted.
+/// Returns whether connections use TLS.
 pub fn is_encrypted() -> bool {
     match SPEAKER.get() {
         Some(Speaker::Certificate(_)) => true,
@@ -110,7 +110,7 @@ pub fn is_encrypted() -> bool {
     }
 }
 
-/// A request in the name of whoever has logged in.
+/// Builds a request that carries the session token, if there is one.
 pub fn request<M>(message: M) -> Request<M> {
     let mut request = Request::new(message);
     if let Some(Speaker::Person {
@@ -123,10 +123,10 @@ pub fn request<M>(message: M) -> Request<M> {
     request
 }
 
-/// Connects now.
+/// Connects immediately, using the process's credentials.
 ///
 /// # Errors
-/// When nobody listens, or not who is expected.
+/// Fails if the node is unreachable or its certificate cannot be verified.
 pub async fn connect(endpoint: &Endpoint) -> Result<Channel, Error> {
     match is_encrypted() {
         false => endpoint.connect().await,
@@ -134,10 +134,10 @@ pub async fn connect(endpoint: &Endpoint) -> Result<Channel, Error> {
     }
 }
 
-/// Connects now, with another certificate than that of the process.
+/// Connects immediately, using `identity` instead of the process's credentials.
 ///
 /// # Errors
-/// As [`connect`].
+/// See [`connect`].
 pub async fn connect_as(endpoint: &Endpoint, identity: Identity) -> Result<Channel, Error> {
     let dial = move |uri: Uri| {
         let identity = identity.clone();
@@ -149,7 +149,7 @@ pub async fn connect_as(endpoint: &Endpoint, identity: Identity) -> Result<Chann
     endpoint.connect_with_connector(tower::service_fn(dial)).await
 }
 
-/// Connects when it is used.
+/// Returns a channel that connects on first use.
 pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
     match is_encrypted() {
         false => endpoint.connect_lazy(),
@@ -161,7 +161,7 @@ async fn dial(uri: Uri) -> std::io::Result<TokioIo<portcullis_identity::tls::Cli
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
     let stream = match SPEAKER.get() {
         Some(Speaker::Certificate(identity)) => {
-            // Gateways and workers run for longer than a certificate lasts.
+            // Gateways and workers outlive their certificates, so pick up any renewal.
             if let Err(error) = identity.reread() {
                 tracing::debug!(%error, "cannot reload the certificate; using the previous one");
             }
@@ -189,7 +189,7 @@ mod tests {
         let path = folder.path().join("session");
         write_secret(&path, &session_file("c2VjcmV0", authority.certificate())).unwrap();
         let Speaker::Person { visitor, session } = Speaker::read(&path).unwrap() else {
-            panic!("a person")
+            panic!("expected a session")
         };
         assert!(visitor.is_some() && session.unwrap().0 == "Bearer c2VjcmV0");
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o644)).unwrap();

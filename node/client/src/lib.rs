@@ -1,14 +1,15 @@
-//! For everything that speaks to a node and is none: the command line, devices, the demo, the bench and the fault tests.
+//! The gRPC client library for Portcullis nodes, used by the CLI, devices, the demo, benchmarks and fault tests. Start
+//! with `nodes` to send requests to a cluster, or `device` to write a device driver.
 //!
-//! | module | idea |
+//! | module | purpose |
 //! |---|---|
-//! | [`mod@channel`] | how a node is reached |
-//! | [`mod@call`] | one call to one node |
-//! | [`identity`] | under which name |
-//! | [`nodes`] | asking one node after the other until an answer counts |
-//! | [`device`] | a device of a lane: attaches, answers pings, numbers and signs its readings |
-//! | [`loopback`] | free ports for servers that are started on this machine |
-//! | [`signal`] | being asked to stop by the operating system |
+//! | [`mod@channel`] | endpoints and connection settings |
+//! | [`mod@call`] | unary calls to a single node |
+//! | [`identity`] | client certificates and login sessions |
+//! | [`nodes`] | retries and failover across nodes |
+//! | [`device`] | the device side of the lane protocol: attaching, pings and signed readings |
+//! | [`loopback`] | free ports for local servers |
+//! | [`signal`] | shutdown signals from the operating system |
 #![allow(clippy::missing_errors_doc)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,4 +1,5 @@
-//! Addresses on loopback for the servers of one machine, and free ports that stay free until they are used.
+//! Allocates loopback addresses for local servers, choosing ports that are unlikely to be taken before the server binds
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -6,18 +7,17 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::Context;
 
-/// Where free ports are looked for: below those that systems give to outgoing connections, one of which would otherwise take
-/// a server's port before the server does, or while it is down.
+/// Below the OS's ephemeral port range. Otherwise an outgoing connection could take a server's port before the server
+/// binds it, or while the server is down.
 const FREE_PORTS: std::ops::Range<u16> = 12_000..30_000;
-/// Ports that are tried before it is said that none is free.
 const TRIES: usize = 1000;
 
 static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
 
-/// An address that nobody listens on, and that nobody else in this process gets.
+/// Returns an unused loopback address. Never returns the same port twice in one process.
 ///
 /// # Errors
-/// So many ports were tried that it must be taken for none being free.
+/// Fails if no free port is found in 1,000 random attempts.
 pub fn free_port() -> anyhow::Result<SocketAddr> {
     (0..TRIES)
         .map(|_| SocketAddr::from((Ipv4Addr::LOCALHOST, rand::random_range(FREE_PORTS))))
@@ -38,10 +38,11 @@ pub fn free_port() -> anyhow::Result<SocketAddr> {
         })
 }
 
-/// Addresses by server id, from 1. They start at port `first`; 0 takes free ones.
+/// Returns `count` loopback addresses, keyed by server id starting at 1. Ports are consecutive from `first_port`, or
+/// random free ones if it is 0.
 ///
 /// # Errors
-/// A port is taken, or there are not so many.
+/// Fails if a port is in use or there are not enough ports.
 pub fn addresses(count: u32, first: u16) -> anyhow::Result<BTreeMap<u64, SocketAddr>> {
     (0..count)
         .map(|index| {

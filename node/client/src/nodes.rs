@@ -1,4 +1,4 @@
-//! Asking the cluster: one node after the other, until an answer counts or the time is up.
+//! Sends requests to a cluster, trying each node in turn until one gives a definitive response or the timeout expires.
 
 use std::error::Error as _;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,12 +17,12 @@ use tonic_types::StatusExt as _;
 use crate::call::{decode, send};
 use crate::channel::{InvalidAddress, chain, endpoint};
 
-/// Nobody waits longer than this for a connection, as long as there are other nodes to ask.
+/// Caps the wait for one connection when there are other nodes to try.
 const CONNECT_MAX: Duration = Duration::from_secs(3);
-/// Between two rounds over all nodes.
+/// Minimum delay between rounds. A round tries every node once.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// How long to wait before a read is asked again, here or elsewhere; none if asking again is of no use.
+/// Returns how long to wait before retrying a failed read on any node, or `None` if the error is not retryable.
 pub fn read_again_after(status: &Status) -> Option<Duration> {
     if let Some(retry) = status.get_details_retry_info() {
         return Some(retry.retry_delay.unwrap_or_default());
@@ -38,30 +38,30 @@ pub fn read_again_after(status: &Status) -> Option<Duration> {
     passing.then_some(Duration::ZERO)
 }
 
-/// The same for a write, which gets its first answer if it is asked under the same request id.
+/// Like `read_retry_delay`, for a write. A retry with the same request id returns the original response.
 pub fn write_again_after(status: &Status) -> Option<Duration> {
     match status.code() {
-        // Too large to be taken in: gRPC itself says so, before anybody looks at the request.
+        // The gRPC layer rejected the request as too large, before it reached a handler.
         Code::OutOfRange => None,
         _ => WriteAnswer::from_status(status).again_after(),
     }
 }
 
-/// Whether a node has refused the certificate of this process, and in what words. Nothing of a call was taken in then.
+/// Returns the TLS alert if the node rejected our certificate. In that case the request was not processed.
 fn turned_away(status: &Status) -> Option<String> {
     let why = chain(status.source()?);
     let (_, alert) = why.split_once("received fatal alert: ")?;
     Some(alert.split([':', ' ']).next().unwrap_or_default().to_owned())
 }
 
-/// Why a call did not get its answer.
+/// The error returned when a request fails after any retries.
 #[derive(Debug, Clone)]
 pub struct Unanswered {
-    /// What a node said instead, last, or else what became of the connection.
+    /// The last error returned by a node, or the transport error if no node responded.
     pub status: Status,
-    /// No node took a connection.
+    /// Whether every node was unreachable.
     pub nobody: bool,
-    /// A node may have taken the write in, and nobody told what became of it.
+    /// Whether the outcome of the write is unknown, because a node may have accepted it without responding.
     pub unknown: bool,
 }
 
@@ -70,28 +70,28 @@ pub struct Unanswered {
 pub enum Attempt {
     /// An equal share, so that a node that hangs leaves time for the others.
     Share,
-    /// All that is left, for a request that takes long on every node.
+    /// All remaining time, for a request that is slow on every node.
     Whole,
 }
 
-/// The nodes of a cluster, as far as they can be asked.
+/// A cluster client that caches a connection to each node and fails over between them.
 #[derive(Debug)]
 pub struct Nodes {
     nodes: Arc<[Node]>,
     timeout: Duration,
-    /// The only cluster that may serve the calls.
+    /// If set, nodes of any other cluster reject our requests.
     cluster: Option<ClusterId>,
 }
 
 #[derive(Debug)]
 struct Node {
     endpoint: Endpoint,
-    /// The connection of the last call, as long as it carries calls.
+    /// Reused across calls, and dropped after a transport error.
     connected: Mutex<Option<Channel>>,
 }
 
 impl Nodes {
-    /// The nodes at these addresses, which have `timeout` in all to answer a call.
+    /// Creates a client for the nodes at `addresses`. `timeout` limits each request, including its retries.
     pub fn new<'a>(addresses: impl IntoIterator<Item = &'a str>, timeout: Duration) -> Result<Self, InvalidAddress> {
         let node = |address| {
             Ok(Node {
@@ -106,14 +106,16 @@ impl Nodes {
         })
     }
 
-    /// Has the nodes of any other cluster refuse the calls. Nodes before 0.5.0 do not check this.
+    /// Pins requests to `cluster`, so that nodes of any other cluster reject them. Nodes older than 0.5.0 do not check
+    /// this.
     #[must_use]
     pub fn only(self, cluster: ClusterId) -> Self {
         let cluster = Some(cluster);
         Self { cluster, ..self }
     }
 
-    /// A request with the caller's session and the cluster of [`only`](Self::only), for a stream.
+    /// Builds a request for a streaming call, with the session token and the cluster id set by
+    /// [`pin_to_cluster`](Self::pin_to_cluster).
     pub fn request<M>(&self, message: M) -> Request<M> {
         let mut request = crate::identity::request(message);
         if let Some(Ok(id)) = self.cluster.map(|id| id.to_string().parse()) {
@@ -122,7 +124,7 @@ impl Nodes {
         request
     }
 
-    /// The same nodes and connections with another timeout.
+    /// Returns a client that shares these connections but uses a different timeout.
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         let (nodes, cluster) = (Arc::clone(&self.nodes), self.cluster);
@@ -133,17 +135,17 @@ impl Nodes {
         }
     }
 
-    /// How long a call may take in all. A transfer that makes progress may take longer.
+    /// Returns the overall timeout of a request. A transfer that is making progress may exceed it.
     pub fn timeout(&self) -> Duration {
         self.timeout
     }
 
-    /// Where they are, as URLs.
+    /// Returns the node addresses as URLs.
     pub fn addresses(&self) -> Vec<String> {
         self.nodes.iter().map(|node| node.endpoint.uri().to_string()).collect()
     }
 
-    /// A connection to the node of this number, counted around, and where that is.
+    /// Connects to the node at `index`, modulo the number of nodes. Returns the channel and the node's address.
     pub async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
         let node = &self.nodes[number % self.nodes.len()];
         let address = node.endpoint.uri().to_string().trim_end_matches('/').to_owned();
@@ -167,13 +169,13 @@ impl Nodes {
         }
     }
 
-    /// Asks until there is an answer that asking again would not change, or the time is up. A write is safe to repeat, because
-    /// it is repeated under its request id.
+    /// Sends `request`, retrying until there is a definitive response or the timeout expires. Writes are idempotent,
+    /// because retries reuse the request id.
     pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Unanswered> {
         self.ask_with(request, Attempt::Share).await
     }
 
-    /// The same, with a choice of how long the first nodes have.
+    /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
     pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Unanswered> {
         let body = Bytes::from(request.encode_to_vec());
         let again_after = match request.request_id() {
@@ -197,15 +199,15 @@ impl Nodes {
     ) -> BoxFuture<'a, Result<Bytes, Unanswered>> {
         Box::pin(async move {
             let end = Instant::now() + self.timeout;
-            // Once a write may have been taken in, only an answer of the ledger tells what became of it.
+            // Once a node may have accepted a write, only a response from the ledger can establish its outcome.
             let mut unknown = false;
-            // Why a node could not answer says more than that another one is not there.
+            // An error returned by a node is more informative than a later failure to reach another node.
             let mut said = None;
             for round in 0.. {
                 let mut nobody = true;
                 let mut last = Status::unavailable("no node address is configured");
                 let mut wait = PAUSE;
-                // While a CA is replaced, one node may refuse a certificate that the next one takes.
+                // During CA rotation, one node may reject a certificate that another accepts.
                 let (mut refused, mut taken) = (None, false);
                 for number in 0..self.nodes.len() {
                     let left = end.saturating_duration_since(Instant::now());
@@ -242,7 +244,7 @@ impl Nodes {
                             };
                             match status.get_details_error_info() {
                                 Some(_) => said = Some(status.clone()),
-                                // No node said this: the connection did, and it may not come back.
+                                // A transport error, so the connection may be permanently broken.
                                 None => *self.nodes[number].connected() = None,
                             }
                             unknown |= matches!(WriteAnswer::from_status(&status), WriteAnswer::Unknown { .. });
@@ -271,7 +273,7 @@ impl Nodes {
                 }
                 sleep(wait).await;
             }
-            unreachable!("rounds are counted without end")
+            unreachable!("the retry loop is infinite")
         })
     }
 }
@@ -292,7 +294,7 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(5);
 
-    /// A port of this machine on which nobody listens.
+    /// Returns a local address with no listener.
     fn dead_port() -> String {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         listener.local_addr().unwrap().to_string()
@@ -304,7 +306,7 @@ mod tests {
         let started = Instant::now();
         let unanswered = nodes
             .ask_each(write_again_after, Attempt::Share, &|_, _| {
-                unreachable!("nobody is there")
+                unreachable!("no node is listening")
             })
             .await
             .unwrap_err();

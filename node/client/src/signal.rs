@@ -1,9 +1,9 @@
-//! Being asked to stop by the operating system.
+//! Shutdown signal handling.
 
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Takes SIGINT and SIGTERM from the call on, which is before the first poll: what this process has begun by then it can still
-/// put in order. Resolves at the first of them.
+/// Returns a future that resolves on the first SIGINT or SIGTERM. The handlers are installed immediately rather than on
+/// first poll, so work started in between can still be shut down gracefully.
 pub fn asked_to_stop() -> impl Future<Output = ()> + Send + 'static {
     let taken = signal(SignalKind::interrupt()).and_then(|interrupt| Ok((interrupt, signal(SignalKind::terminate())?)));
     async move {
@@ -29,7 +29,7 @@ mod tests {
 
     use super::asked_to_stop;
 
-    /// A signal that is not taken by then ends the test program.
+    /// If the handlers were installed lazily, the signal would kill the test process.
     #[tokio::test]
     async fn a_signal_before_the_first_poll_is_taken() {
         for signal in [Signal::INT, Signal::TERM] {
@@ -37,7 +37,7 @@ mod tests {
             kill_process(getpid(), signal).unwrap();
             tokio::time::timeout(Duration::from_secs(10), asked)
                 .await
-                .unwrap_or_else(|_| panic!("{signal:?} is not told"));
+                .unwrap_or_else(|_| panic!("{signal:?} was not received"));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Calls to the cluster, and what people are told when it does not answer.
+//! Sends requests to the cluster and converts errors into user-facing failures.
 
 use std::time::Duration;
 
@@ -13,13 +13,13 @@ use tonic_types::StatusExt as _;
 
 use crate::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
 
-/// The cluster, as far as it can be asked.
+/// The cluster client used by CLI commands.
 pub struct Cluster {
     nodes: Nodes,
 }
 
 impl Cluster {
-    /// Prepares calls to `endpoints`, each limited to `timeout`. Blank endpoints are ignored.
+    /// Creates a client for `endpoints`, with `timeout` per request. Blank endpoints are ignored.
     pub fn new(endpoints: &[String], timeout: Duration) -> Result<Self, Failure> {
         let endpoints = || {
             let texts = endpoints.iter().map(|text| text.trim());
@@ -36,56 +36,56 @@ impl Cluster {
         Ok(Self { nodes })
     }
 
-    /// Has the nodes of any other cluster refuse the calls.
+    /// Pins requests to `cluster`, so that nodes of any other cluster reject them.
     #[must_use]
     pub fn only(self, cluster: ClusterId) -> Self {
         let nodes = self.nodes.only(cluster);
         Self { nodes }
     }
 
-    /// A request for a stream, with the metadata that calls have.
+    /// Builds a request for a streaming call, with the same metadata as unary calls.
     pub fn request<M>(&self, message: M) -> Request<M> {
         self.nodes.request(message)
     }
 
-    /// The same nodes and connections with another timeout.
+    /// Returns a client that shares these connections but uses a different timeout.
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         let nodes = self.nodes.with_timeout(timeout);
         Self { nodes }
     }
 
-    /// The timeout of each call.
+    /// Returns the timeout per request.
     pub fn timeout(&self) -> Duration {
         self.nodes.timeout()
     }
 
-    /// How many nodes can be asked.
+    /// Returns the number of configured endpoints.
     pub fn size(&self) -> usize {
         self.nodes.addresses().len()
     }
 
-    /// Where the nodes are that can be asked.
+    /// Returns the URLs of the configured endpoints.
     pub fn addresses(&self) -> Vec<String> {
         self.nodes.addresses()
     }
 
-    /// Where the first node is.
+    /// Returns the URL of the first endpoint.
     pub fn first_address(&self) -> String {
         self.nodes.addresses().into_iter().next().unwrap_or_default()
     }
 
-    /// Connects to the endpoint of this number, counted around.
+    /// Connects to the endpoint at `index`, modulo the number of endpoints.
     pub async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
         self.nodes.connect(number).await
     }
 
-    /// Asks until there is an answer that asking again would not change, or the time is up.
+    /// Sends `request`, retrying until there is a definitive response or the timeout expires.
     pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
         self.ask_with(request, Attempt::Share).await
     }
 
-    /// The same for a method that older nodes lack, which then gives none.
+    /// Like `call`, but returns `None` if the node is too old to implement the method.
     pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
         match self.nodes.ask(request).await {
             Ok(answer) => Ok(Some(answer)),
@@ -94,19 +94,20 @@ impl Cluster {
         }
     }
 
-    /// The same, with a choice of how long the first nodes have.
+    /// Like `call`, with `attempt` controlling how the timeout is divided in the first round.
     pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
         let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
         let answer = self.nodes.ask_with(request, attempt).await;
         answer.map_err(|unanswered| self.given_up(&unanswered, call))
     }
 
-    /// The cluster status, from the first node that responds.
+    /// Returns the cluster status from the first node that responds.
     pub async fn status(&self) -> Result<v1::GetStatusResponse, Failure> {
         self.ask(&v1::GetStatusRequest {}).await
     }
 
-    /// Warns someone who connects a terminal if a lane is observe-only. Best effort: the command does not depend on it.
+    /// Prints a warning for each observe-only lane, for commands that connect a terminal's system. Best effort: errors
+    /// are ignored.
     pub async fn warn_if_observing(&self) {
         if let Ok(status) = Box::pin(self.status()).await {
             for lane in status.observe_only_lanes {
@@ -155,7 +156,7 @@ impl Cluster {
             .next("or start a port on this machine: portcullis demo"),
             false => Failure::of_status(status, call),
         };
-        // Nodes with certificates end connections that begin in the clear.
+        // Nodes that use TLS drop plaintext connections.
         if status.get_details_error_info().is_none() && !is_encrypted() {
             failure = failure.next(
                 "if the cluster uses certificates, connect with one (--identity FILE), or log in: portcullis login",
@@ -174,10 +175,10 @@ impl Cluster {
     }
 }
 
-/// Statuses after which a stream is worth trying again, here or elsewhere.
+/// Returns whether a stream that failed with `status` should be retried, on the same or another node.
 pub fn stream_may_go_on(status: &Status) -> bool {
     read_again_after(status).is_some()
-        // A connection that breaks within a stream comes as one of these.
+        // A connection lost mid-stream surfaces as one of these codes.
         || (status.get_details_error_info().is_none()
             && matches!(status.code(), Code::Unknown | Code::Internal | Code::Aborted))
 }
@@ -195,7 +196,7 @@ mod tests {
     fn an_endpoint_that_cannot_be_is_a_usage_error_that_says_how_to_write_it() {
         assert_eq!(cluster(&["127.0.0.1:7401", "http://localhost:7402"]).unwrap().size(), 2);
         for bad in ["https://127.0.0.1:7401", "127.0.0.1", "a b:1", "", "http://"] {
-            let failure = cluster(&[bad]).err().unwrap_or_else(|| panic!("{bad:?} is taken"));
+            let failure = cluster(&[bad]).err().unwrap_or_else(|| panic!("{bad:?} was accepted"));
             assert_eq!(failure.exit, Exit::Usage, "{bad:?}");
             assert!(failure.to_string().contains("127.0.0.1:7401"), "{failure}");
         }

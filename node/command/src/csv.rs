@@ -1,11 +1,11 @@
-//! The tables of a listing as one CSV document (RFC 4180).
+//! Merges the tables that a command prints into one CSV document (RFC 4180).
 
 use std::cell::RefCell;
 
-/// Quotes a text, and keeps it from becoming a formula in a spreadsheet.
+/// A function that quotes a field and prevents spreadsheet formula injection.
 pub type Escape = fn(&str) -> String;
 
-/// All rows so far. Tables share the columns that have the same title.
+/// The rows collected so far. Columns with the same title are merged across tables.
 #[derive(Default)]
 struct Sheet {
     titles: Vec<String>,
@@ -13,11 +13,11 @@ struct Sheet {
 }
 
 thread_local! {
-    // A layout is a plain value that commands copy, so it cannot hold the rows.
+    // Thread-local because `Layout` is `Copy`, so it cannot accumulate the rows itself.
     static SHEET: RefCell<Sheet> = RefCell::default();
 }
 
-/// Adds a table to the document that [`collect`] is making.
+/// Adds a table to the document that [`collect`] is building.
 pub(crate) fn add(titles: &[&str], rows: Vec<Vec<String>>) {
     SHEET.with_borrow_mut(|sheet| {
         let mut places = Vec::new();
@@ -35,7 +35,7 @@ pub(crate) fn add(titles: &[&str], rows: Vec<Vec<String>>) {
     });
 }
 
-/// The tables that `print` lays out as CSV, and the text around them.
+/// Runs `print` and returns its tables as CSV, along with its remaining text.
 pub(crate) fn collect(escape: Escape, print: impl FnOnce() -> String) -> (String, String) {
     let text = print();
     let Sheet { titles, rows } = SHEET.take();
@@ -48,7 +48,7 @@ pub(crate) fn collect(escape: Escape, print: impl FnOnce() -> String) -> (String
     };
     let line = |row: &Vec<String>| Vec::from_iter((0..titles.len()).map(|at| field(row.get(at)))).join(",") + "\r\n";
     let csv = String::from_iter([&titles].into_iter().chain(&rows).map(line));
-    // Excel reads UTF-8 only after a byte order mark.
+    // Excel needs a byte order mark to detect UTF-8.
     let mark = if csv.is_ascii() { "" } else { "\u{feff}" };
     (format!("{mark}{csv}"), text)
 }

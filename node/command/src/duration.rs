@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::time::DAY_MS;
 
-/// Parses a whole number with a unit (`ms`, `s`, `m`, `h` or `d`; seconds without one), as milliseconds from 1 to `max_ms`.
+/// Parses an integer with a unit (`ms`, `s`, `m`, `h` or `d`; seconds by default) into milliseconds, which must be in
+/// `1..=max_ms`.
 fn parse(text: &str, max_ms: u64) -> Option<u64> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let unit_ms = match unit {
@@ -19,19 +20,21 @@ fn parse(text: &str, max_ms: u64) -> Option<u64> {
     (1..=max_ms).contains(&ms).then_some(ms)
 }
 
-/// Parses a timeout or an interval, such as `10s`, `500ms` or `2m`. More than a day is taken for a wrong unit.
+/// Parses a timeout or an interval, such as `10s`, `500ms` or `2m`. Values over a day are rejected as a likely unit
+/// mistake.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     parse(text, DAY_MS)
         .map(Duration::from_millis)
         .ok_or_else(|| "expected a time such as 10s, 500ms, 2m or 1h, above 0 and at most 24h".to_owned())
 }
 
-/// Parses an offset from now, such as `90m`, `25h` or `3d`, in milliseconds. More than ten years is taken for a wrong unit.
+/// Parses an offset from now, such as `90m`, `25h` or `3d`, into milliseconds. Values over ten years are rejected as a
+/// likely unit mistake.
 pub fn parse_ahead(text: &str) -> Option<u64> {
     parse(text, 3_660 * DAY_MS)
 }
 
-/// Formats milliseconds for people, with at most two units.
+/// Formats milliseconds as a human-readable duration with at most two units.
 pub fn format_duration(ms: u64) -> String {
     match ms {
         0..1000 => format!("{ms} ms"),

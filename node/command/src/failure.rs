@@ -1,4 +1,4 @@
-//! Why a command did not do what it was asked: what happened, where, what to do next, and how it ends.
+//! User-facing command errors and process exit codes.
 
 use std::fmt;
 use std::process::ExitCode;
@@ -9,39 +9,39 @@ use portcullis_wire::status::{self as wire, DOMAIN};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-/// How the process ends.
+/// The process exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
-    /// Done.
+    /// Success.
     Ok = 0,
-    /// An error of no other kind.
+    /// An error without a more specific code.
     Error = 1,
-    /// The command line cannot be understood.
+    /// The command line is invalid.
     Usage = 2,
-    /// Nobody answered, or not in time, or nobody knows whether a write took effect.
+    /// No node was reachable, the request timed out, or the outcome of a write is unknown.
     Unreachable = 3,
-    /// Not allowed.
+    /// Authentication failed or permission was denied.
     Denied = 4,
-    /// It does not exist.
+    /// The requested item does not exist.
     NotFound = 5,
     /// A precondition failed.
     Precondition = 6,
-    /// The cluster cannot decide anything.
+    /// The cluster has no quorum.
     Unhealthy = 10,
-    /// The cluster works, and a member is down.
+    /// The cluster is available but degraded, for example because a node is down.
     Degraded = 11,
-    /// What was checked is not what was claimed.
+    /// Verification failed.
     VerificationFailed = 12,
-    /// Something did not hold in a drill.
+    /// A check failed during a drill.
     DrillFailed = 13,
-    /// A drill has not shown anything.
+    /// A drill was inconclusive.
     DrillInconclusive = 14,
-    /// A drill was stopped.
+    /// A drill was aborted.
     DrillAborted = 15,
-    /// No drill may begin.
+    /// A drill was not allowed to start.
     DrillRefused = 16,
-    /// Ctrl-C.
+    /// The user pressed Ctrl-C.
     Interrupted = 130,
 }
 
@@ -51,43 +51,44 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Which of the answers a write got, apart from "applied".
+/// The outcome of a write that returned an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriteAnswer {
-    /// Certainly no effect.
+    /// The write definitely had no effect.
     Refused,
-    /// May still take effect.
+    /// The write may still take effect.
     Unknown,
 }
 
-/// What a call does, as far as errors depend on it.
+/// Distinguishes reads from writes, whose errors are reported differently.
 #[derive(Debug, Clone, Copy)]
 pub enum CallKind<'a> {
-    /// Changes nothing.
+    /// A read-only request.
     Read,
-    /// Changes something, under this request id.
+    /// A write, with its request id.
     Write(&'a str),
 }
 
-/// Why a command ends without having done what it was asked.
+/// A user-facing command error. Displayed as the message, followed by indented lines for the field, the write outcome
+/// and the next steps.
 #[derive(Debug, Clone)]
 pub struct Failure {
     /// The exit code.
     pub exit: Exit,
-    /// What happened, one sentence. Empty if there is nothing to say, as when the reader of a pipe has gone.
+    /// A one-sentence description. Empty if the command should exit silently, such as on a broken pipe.
     pub what: String,
-    /// UPPER_SNAKE, if the cluster gave one.
+    /// The reason code in `UPPER_SNAKE_CASE`, if the cluster returned one.
     pub reason: Option<String>,
-    /// The field, file or option concerned.
+    /// The field, file or option that caused the error.
     pub field: Option<String>,
     /// The outcome of a write.
     pub write: Option<WriteAnswer>,
-    /// What to do.
+    /// Suggested next steps for the user.
     pub next: Vec<String>,
 }
 
 impl Failure {
-    /// A failure with its exit code and message.
+    /// Creates a failure with an exit code and a message.
     pub fn new(exit: Exit, what: impl Into<String>) -> Self {
         Self {
             exit,
@@ -99,17 +100,17 @@ impl Failure {
         }
     }
 
-    /// Ends the command without a word.
+    /// Creates a failure that exits without printing a message.
     pub fn silent(exit: Exit) -> Self {
         Self::new(exit, "")
     }
 
-    /// A value on the command line that cannot be.
+    /// Creates a usage error for an invalid value of `option`.
     pub fn usage(option: &str, what: impl Into<String>) -> Self {
         Self::new(Exit::Usage, what).field(option)
     }
 
-    /// Names the field, option or file.
+    /// Sets the field, option or file that caused the error.
     pub fn field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
@@ -121,7 +122,7 @@ impl Failure {
         self
     }
 
-    /// What a node answered instead of a response.
+    /// Converts a gRPC error status into a failure.
     pub fn of_status(status: &Status, call: CallKind<'_>) -> Self {
         let refusal = Refusal::of(status, call);
         let mut failure = Self::new(
@@ -136,7 +137,7 @@ impl Failure {
     }
 }
 
-/// Several lines: what happened; then, indented, where, what became of a write, and what to do.
+/// Reports a credentials file error with the generic exit code.
 impl From<FileError> for Failure {
     fn from(error: FileError) -> Self {
         Self::new(Exit::Error, error.to_string())
@@ -163,12 +164,12 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Text from elsewhere must not steer the terminal.
+/// Replaces control characters so that untrusted text cannot inject terminal escape sequences.
 pub fn plain(text: &str) -> String {
     text.chars()
         .map(|c| match c {
             '\n' | '\t' => ' ',
-            // Bidirectional overrides make text look like another text.
+            // Bidirectional overrides can be used to spoof text.
             '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => '\u{fffd}',
             c if c.is_control() => '\u{fffd}',
             c => c,
@@ -176,21 +177,21 @@ pub fn plain(text: &str) -> String {
         .collect()
 }
 
-/// What the details of a status say.
+/// The structured error details of a gRPC status.
 #[derive(Debug, Clone)]
 pub struct Refusal {
     /// The reason code.
     pub reason: Option<String>,
-    /// The field of the request.
+    /// The request field that caused the error.
     pub field: Option<String>,
     /// The outcome of a write.
     pub write: Option<WriteAnswer>,
-    /// The same may be asked again after this time.
+    /// The delay after which the request may be retried.
     pub retry_after: Option<Duration>,
 }
 
 impl Refusal {
-    /// Reads the details of a status.
+    /// Extracts the details from `status`.
     pub fn of(status: &Status, call: CallKind<'_>) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == DOMAIN);
@@ -198,7 +199,7 @@ impl Refusal {
             CallKind::Read => None,
             CallKind::Write(_) => Some(match wire::WriteAnswer::from_status(status) {
                 wire::WriteAnswer::Refused { .. } => WriteAnswer::Refused,
-                // Too large to be taken in: gRPC itself says so, before anybody looks at the request.
+                // The gRPC layer rejected the request as too large, before it reached a handler.
                 wire::WriteAnswer::Unknown { .. } if status.code() == Code::OutOfRange => WriteAnswer::Refused,
                 wire::WriteAnswer::Unknown { .. } => WriteAnswer::Unknown,
             }),
@@ -223,7 +224,7 @@ fn exit_of(code: Code, write: Option<WriteAnswer>) -> Exit {
     }
 }
 
-/// The message without the reason and field in front of it, which have places of their own.
+/// Returns the status message without its reason and field prefix, which are displayed separately.
 fn message_of(status: &Status, reason: Option<&str>) -> String {
     let message = status.message();
     let shorter = reason
@@ -239,7 +240,7 @@ fn message_of(status: &Status, reason: Option<&str>) -> String {
     }
 }
 
-/// What to do where nobody knows whether a write took effect.
+/// Returns the hint for a write whose outcome is unknown.
 pub fn repeat_with(request_id: &str) -> String {
     format!("retry with --request-id {request_id}; the request takes effect only once")
 }

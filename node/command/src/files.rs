@@ -1,4 +1,4 @@
-//! Files that commands read and write, and what people are told when that fails.
+//! File I/O helpers whose errors include the path.
 
 use std::path::Path;
 
@@ -6,12 +6,12 @@ use portcullis_domain::text_file;
 
 use crate::failure::{Exit, Failure};
 
-/// All bytes of a file.
+/// Reads a whole file.
 pub fn read(file: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(file).map_err(|error| failure(file, format!("cannot read the file: {error}")))
 }
 
-/// A file of text, in any form of Unicode.
+/// Reads a text file, detecting its Unicode encoding.
 pub fn read_text(file: &Path) -> Result<String, Failure> {
     let bytes = read(file)?;
     let text = text_file::decode(&bytes).map_err(|error| failure(file, error.to_string()))?;
@@ -23,7 +23,7 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Failure> {
     std::fs::write(file, content).map_err(|error| failure(file, format!("cannot write the file: {error}")))
 }
 
-/// Something is wrong with a file, which is named.
+/// Creates a failure that refers to `file`.
 pub fn failure(file: &Path, what: impl Into<String>) -> Failure {
     Failure::new(Exit::Error, what).field(file.display().to_string())
 }

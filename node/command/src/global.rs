@@ -39,8 +39,8 @@ pub struct GlobalOptions {
         global = true
     )]
     pub identity: Option<PathBuf>,
-    /// Name expected in node certificates from another CA that do not name the host you dial: a URI or dns:NAME, with
-    /// one *.
+    /// Name to expect in node certificates from an external CA that omit the host name: a URI or dns:NAME, with one *
+    /// wildcard.
     #[arg(
         long,
         value_name = "PATTERN",
@@ -73,12 +73,13 @@ pub struct GlobalOptions {
 }
 
 impl GlobalOptions {
-    /// A client for the cluster that `--endpoint` and `--timeout` describe.
+    /// Creates a cluster client from `--endpoint` and `--timeout`.
     pub fn cluster(&self) -> Result<Cluster, Failure> {
         Cluster::new(&self.endpoints, self.timeout)
     }
 
-    /// The name rule that accepts certificates matching `--server-name` as node certificates. A client ignores the node ID.
+    /// Returns the rule that accepts certificates matching `--server-name` as node certificates. The rule's node ID is
+    /// a placeholder, which clients ignore.
     pub fn node_rules(&self) -> Vec<portcullis_identity::NameRule> {
         let rule = |pattern: &String| portcullis_identity::NameRule {
             certificate: pattern.clone(),
@@ -87,13 +88,13 @@ impl GlobalOptions {
         self.server_name.iter().map(rule).collect()
     }
 
-    /// The output format: the requested one, else tables on a terminal and JSON elsewhere.
+    /// Returns the requested output format, defaulting to tables on a terminal and JSON otherwise.
     pub fn format(&self) -> Format {
         self.output.unwrap_or_else(|| output::usual(io::stdout().is_terminal()))
     }
 }
 
-/// Prints one document to stdout, in the form asked for.
+/// Prints one document to stdout in the selected output format.
 pub fn print_document(
     global: &GlobalOptions,
     json: impl FnOnce() -> serde_json::Value,

@@ -1,7 +1,8 @@
-//! Messages of the contract as JSON, made from their descriptors, so that no field can be forgotten.
+//! Converts API messages to JSON using protobuf reflection, so new fields are included automatically.
 //!
-//! Names are those of the `.proto` files. Digests and other bytes are hex, enums are their words in lower case, numbers
-//! are numbers, also those of 64 bits. An absent optional field is left out; everything else is always there.
+//! Field names match the `.proto` files. Digests and other bytes are hex, enum values are lowercase names, and numbers
+//! (including 64-bit integers) are JSON numbers. Unset optional fields are omitted; all other fields are always
+//! present.
 
 use std::sync::OnceLock;
 
@@ -10,12 +11,12 @@ use prost::Message;
 use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, Kind, ReflectMessage as _, Value as Field};
 use serde_json::{Map, Value, json};
 
-/// A message as JSON. `name` is its name within `portcullis.v1`.
+/// Converts `message` to JSON. `name` is its type name within `portcullis.v1`.
 pub fn to_json<M: Message>(name: &str, message: &M) -> Value {
     let descriptor = pool().get_message_by_name(&format!("portcullis.v1.{name}"));
     let dynamic =
         descriptor.and_then(|descriptor| DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice()).ok());
-    // The message was generated from the same descriptors; a name that is not there is a slip of this crate's.
+    // The message types are generated from these descriptors, so an unknown name is a programming error.
     debug_assert!(dynamic.is_some(), "{name} is a message of portcullis.v1");
     dynamic.map_or(Value::Null, |dynamic| object(&dynamic))
 }
@@ -33,12 +34,12 @@ fn object(message: &DynamicMessage) -> Value {
         }
         let one = value(&message.get_field(&field), &field);
         match (field.name(), &one) {
-            // JSON within JSON is of no use to anybody.
+            // Inline the embedded JSON instead of printing it as an escaped string.
             ("detail_json", Value::String(text)) => {
                 let detail = serde_json::from_str::<Value>(text).unwrap_or_else(|_| json!(text));
                 fields.insert("detail".to_owned(), detail);
             }
-            // What an event has in both forms is shown in the one that scripts know.
+            // If an event has both `detail_json` and typed details, prefer `detail_json`, which scripts rely on.
             _ if field.containing_oneof().is_some_and(|of| of.name() == "details") => {
                 let detail = fields.entry("detail").or_insert_with(|| json!({}));
                 if *detail == json!({}) {
@@ -74,7 +75,8 @@ fn value(field: &Field, of: &FieldDescriptor) -> Value {
     }
 }
 
-/// `STAGE_UNDER_REVIEW` of `Stage` is `under_review`.
+/// Converts an enum value to its lowercase name without the type prefix: `STAGE_UNDER_REVIEW` becomes `under_review`.
+/// Unknown values remain numbers.
 fn word(number: i32, of: &FieldDescriptor) -> Value {
     let Kind::Enum(descriptor) = of.kind() else {
         return json!(number);

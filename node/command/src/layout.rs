@@ -109,7 +109,7 @@ struct ColumnSize {
 }
 
 impl Layout {
-    /// For a terminal of this width. Timestamps omit today's date.
+    /// Creates a layout for a terminal of the given width. Timestamps omit today's date.
     pub fn terminal(width: u16) -> Self {
         Self {
             width: Some(usize::from(width)),
@@ -118,7 +118,7 @@ impl Layout {
         }
     }
 
-    /// For a file or a pipe: no wrapping, and every timestamp has its date.
+    /// Creates a layout for a file or a pipe: no wrapping, and every timestamp includes its date.
     pub const fn unbounded() -> Self {
         Self {
             width: None,
@@ -134,7 +134,8 @@ impl Layout {
         }
     }
 
-    /// Whether only tables are printed. A listing then has all its columns, also without rows.
+    /// Returns whether the output is CSV. Callers should then emit their table even if it has no rows, so that the
+    /// header is printed.
     pub fn is_csv(self) -> bool {
         self.csv
     }
@@ -155,7 +156,7 @@ impl Layout {
         }
     }
 
-    /// A table without borders. Each row has one cell per column.
+    /// Renders a table without borders. Each row has one cell per column.
     pub fn table(self, columns: &[Column<'_>], rows: Vec<Vec<String>>) -> String {
         let rows: Vec<Vec<String>> = rows
             .into_iter()
@@ -239,7 +240,7 @@ impl Layout {
         widths
     }
 
-    /// A key-value list with aligned values. Empty values are omitted.
+    /// Renders a key-value list with aligned values. Empty values are omitted.
     pub fn facts(self, facts: &[(&str, String)]) -> String {
         let present = || facts.iter().filter(|(_, value)| !value.is_empty());
         let widest = present().map(|(name, _)| name.width()).max().unwrap_or(0);
@@ -255,7 +256,7 @@ impl Layout {
         lines.join("\n")
     }
 
-    /// Word-wrapped text.
+    /// Word-wraps `text`.
     pub fn paragraph(self, text: &str) -> String {
         self.lines(text).join("\n")
     }
@@ -264,7 +265,7 @@ impl Layout {
         wrap(text, self.width.map_or(usize::MAX, |width| width.max(PROSE_MIN)))
     }
 
-    /// One line, truncated at a word boundary.
+    /// Truncates `text` at a word boundary to fit on one line.
     pub fn line(self, text: &str) -> String {
         const MORE: &str = " ...";
         let Some(width) = self.width.filter(|width| text.width() > *width) else {
@@ -275,14 +276,14 @@ impl Layout {
         fits.unwrap_or_default().to_owned() + MORE
     }
 
-    /// A bulleted list.
+    /// Renders a bulleted list.
     pub fn bullets(self, lines: &[String]) -> String {
         let inner = self.narrowed(INDENT);
         let bullet = |line: &String| format!("- {}", inner.paragraph(&plain(line)).replace('\n', "\n  "));
         lines.iter().map(bullet).collect::<Vec<_>>().join("\n")
     }
 
-    /// An indented section under a title; empty if its body is.
+    /// Renders an indented section under a title. Returns an empty string if the body is blank.
     pub fn section(self, title: &str, body: impl FnOnce(Self) -> String) -> String {
         let body = body(self.narrowed(INDENT));
         if body.trim().is_empty() {
@@ -370,17 +371,18 @@ fn split_word(word: &str, width: usize) -> Vec<String> {
     parts
 }
 
-/// Identifiers, addresses and digests are never split. Scripts without spaces, and very long words, are.
+/// Returns whether `word` could be an identifier, address or digest, which must not be split. Very long words and
+/// non-ASCII text, which may have no spaces, can be split.
 fn is_unbreakable(word: &str) -> bool {
     word.is_ascii() && word.len() <= WORD_MAX
 }
 
-/// A value, or a dash where there is none.
+/// Formats `value`, or returns a dash for `None`.
 pub fn or_dash<T: ToString>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// The prefix of a digest, enough to compare by eye.
+/// Returns a digest's first six bytes in hex, which is enough to compare by eye.
 pub fn short(digest: &[u8]) -> String {
     match digest {
         [] => "-".to_owned(),

@@ -1,4 +1,5 @@
-//! The parts that all commands of the `portcullis` binary share. Internal to that binary: not a stable API.
+//! Shared infrastructure for the commands of the `portcullis` binary: options, the cluster client, output and errors.
+//! Start with `global`. This crate is internal and has no stable API.
 //!
 //! | module | purpose |
 //! |---|---|

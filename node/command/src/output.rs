@@ -1,4 +1,4 @@
-//! Where data goes: stdout, as text for people or JSON for programs. Everything else goes to stderr.
+//! Writes command results to stdout as text, JSON or CSV, and all other messages to stderr.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,39 +17,39 @@ static REMARKS_HAVE_TIMESTAMPS: AtomicBool = AtomicBool::new(false);
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// Text and tables for people.
+    /// Human-readable text and tables.
     Table,
-    /// One JSON document; commands that follow something print one JSON object per line.
+    /// One JSON document; streaming commands print one JSON object per line.
     Json,
     /// Comma-separated values, for listings and reports.
     Csv,
 }
 
-/// How to print what is usually saved as a file, such as a checkpoint or TOML.
+/// The format for output that is usually redirected to a file, such as a checkpoint or TOML.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum FileFormat {
-    /// The file; on a terminal, a table if the command has one.
+    /// A table on a terminal, if the command has one; otherwise the file contents.
     #[default]
     Auto,
-    /// The file.
+    /// The file contents.
     Verbatim,
     /// One JSON document.
     Json,
 }
 
-/// Where data goes.
+/// Writes a command's results in the selected format.
 pub struct Output {
     format: Format,
     file_format: FileFormat,
     to: Box<dyn Write>,
     terminal: bool,
     layout: Layout,
-    /// Set if this is a listing in CSV.
+    /// Set if CSV was requested and the command supports it.
     csv: Option<Escape>,
 }
 
 impl Output {
-    /// Standard output, in the form asked for, else in the one that fits it.
+    /// Creates an output for stdout. Without a `format`, uses tables on a terminal and JSON otherwise.
     pub fn stdout(format: Option<Format>) -> Self {
         let stdout = io::stdout();
         let terminal = stdout.is_terminal();
@@ -70,22 +70,22 @@ impl Output {
         self
     }
 
-    /// Says that the command is a listing, which can print CSV. Other commands print text instead.
+    /// Declares that the command supports CSV. Without this, `Format::Csv` falls back to text.
     pub fn allow_csv(&mut self, escape: Escape) {
         self.csv = (self.format == Format::Csv).then_some(escape);
     }
 
-    /// Whether it prints JSON.
+    /// Returns whether the output is JSON.
     pub fn is_json(&self) -> bool {
         self.format == Format::Json
     }
 
-    /// Whether it prints CSV.
+    /// Returns whether the output is CSV.
     pub fn is_csv(&self) -> bool {
         self.csv.is_some()
     }
 
-    /// One document: `json` for programs, `text` for people.
+    /// Prints one document, rendered by `json` or `text` depending on the format.
     pub fn document(
         &mut self,
         json: impl FnOnce() -> Value,
@@ -104,7 +104,7 @@ impl Output {
         self.line(&text)
     }
 
-    /// One element of a stream: one JSON object a line for programs, text for people.
+    /// Prints one element of a stream, as a line of JSON or as text.
     pub fn element(
         &mut self,
         json: impl FnOnce() -> Value,
@@ -117,12 +117,12 @@ impl Output {
         self.line(&line)
     }
 
-    /// A file's `text`, or `json` if the command line asks for that.
+    /// Prints the file contents `text`, or `json` if JSON was explicitly requested.
     pub fn file(&mut self, json: impl FnOnce() -> Value, text: &str) -> Result<(), Failure> {
         self.file_or_table(json, text, |_| text.to_owned())
     }
 
-    /// The same, with a `table` for a terminal.
+    /// Like `file`, but defaults to `table` on a terminal.
     pub fn file_or_table(
         &mut self,
         json: impl FnOnce() -> Value,
@@ -138,7 +138,7 @@ impl Output {
         self.line(&text)
     }
 
-    /// A text that is the same for people and programs, such as a file.
+    /// Prints `text` regardless of the output format.
     pub fn verbatim(&mut self, text: &str) -> Result<(), Failure> {
         self.line(text)
     }
@@ -147,36 +147,37 @@ impl Output {
         self.write(&format!("{}\n", text.trim_end()))
     }
 
-    /// Exactly this text, with its own line ends.
+    /// Writes `text` exactly, without changing or adding line endings.
     pub fn write(&mut self, text: &str) -> Result<(), Failure> {
         self.to
             .write_all(text.as_bytes())
             .and_then(|()| self.to.flush())
             .map_err(|error| match error.kind() {
-                // Whoever read has seen enough, as `head` does.
+                // The reader closed the pipe early, as `head` does.
                 io::ErrorKind::BrokenPipe => Failure::silent(Exit::Ok),
                 _ => Failure::new(Exit::Error, format!("cannot write the output: {error}")).field("stdout"),
             })
     }
 }
 
-/// The form that fits where the output goes.
+/// Returns the default format: tables on a terminal, JSON otherwise.
 pub fn usual(terminal: bool) -> Format {
     if terminal { Format::Table } else { Format::Json }
 }
 
-/// Starts every further remark and error of this process with the time. For services, whose standard error is a log.
+/// Prefixes all subsequent messages and errors on stderr with a timestamp. Intended for services, whose stderr is a
+/// log.
 pub fn timestamp_remarks() {
     REMARKS_HAVE_TIMESTAMPS.store(true, Ordering::Relaxed);
 }
 
-/// A remark for people, beside the data.
+/// Prints a message for the user to stderr.
 pub fn remark(text: impl AsRef<str>) {
     let prefix = match REMARKS_HAVE_TIMESTAMPS.load(Ordering::Relaxed) {
         true => time::with_day(time::now()) + "  ",
         false => String::new(),
     };
-    // Nobody to tell is no reason to stop.
+    // A closed stderr must not fail the command.
     let _ = writeln!(io::stderr(), "{prefix}{}", text.as_ref());
 }
 

@@ -1,34 +1,34 @@
-//! Moments of UTC, as programs write them and as people type them.
+//! Formats and parses UTC timestamps, represented as milliseconds since the Unix epoch.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use chrono::{DateTime, NaiveDateTime, SecondsFormat};
 
-/// What a day has of milliseconds.
+/// Milliseconds per day.
 pub const DAY_MS: u64 = 86_400_000;
 
-/// The machine's clock, milliseconds since 1970.
+/// Returns the system time in milliseconds since the Unix epoch.
 pub fn now() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A moment to the millisecond, given in milliseconds since 1970: `2026-03-01T12:00:00.000Z`.
+/// Formats a Unix timestamp in milliseconds: `2026-03-01T12:00:00.000Z`.
 pub fn exact(ms: u64) -> String {
     moment(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
-/// A moment to the second, with its day: `2026-03-01 12:00:00Z`.
+/// Formats the date and time: `2026-03-01 12:00:00Z`.
 pub fn with_day(ms: u64) -> String {
     moment(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
 
-/// The day alone: `2026-03-01`.
+/// Formats only the date: `2026-03-01`.
 pub fn day(ms: u64) -> String {
     moment(ms).format("%Y-%m-%d").to_string()
 }
 
-/// The time of day to the second: `12:00:00Z`.
+/// Formats only the time of day: `12:00:00Z`.
 pub fn of_day(ms: u64) -> String {
     moment(ms).format("%H:%M:%SZ").to_string()
 }
@@ -38,12 +38,13 @@ fn moment(ms: u64) -> DateTime<chrono::Utc> {
     known.unwrap_or(DateTime::<chrono::Utc>::MAX_UTC)
 }
 
-/// Reads a day and a time to the minute, second or millisecond. An offset is `+02:00`, `+0200` or `+02`; without one it is UTC.
+/// Parses a date and time with minute, second or millisecond precision. The offset may be `+02:00`, `+0200` or `+02`,
+/// and defaults to UTC.
 pub fn parse(text: &str) -> Option<u64> {
     let text = text.trim().replacen(' ', "T", 1).to_ascii_uppercase();
     let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
     let ms = formats.into_iter().find_map(|format| {
-        // `%#z` reads `Z` and every form of an offset.
+        // `%#z` accepts `Z` and every offset format.
         let with_offset = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|moment| moment.to_utc());
         let in_utc = |_| NaiveDateTime::parse_from_str(&text, format).map(|moment| moment.and_utc());
         Some(with_offset.or_else(in_utc).ok()?.timestamp_millis())

@@ -1,4 +1,4 @@
-//! `portcullis access`: who may do what.
+//! `portcullis access`: manages roles, identity provider accounts and sessions, and shows the access log.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// Who may do what, in clusters that know names by certificates.
+/// Access control commands, for clusters that use certificate authentication.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AccessCommand {
     /// Grant a role to a person or system.
@@ -33,7 +33,7 @@ Examples:
   portcullis access revoke person/ana --reason \"has left\"
   portcullis access revoke person/ana officer --terminal T2 --reason \"works at T1 now\"")]
     Revoke(RevokeArgs),
-    /// Bind an identity provider account to a person. The error of the person's first login attempt shows the subject.
+    /// Bind an identity provider account to a person. The subject is shown in the error from their first login attempt.
     #[command(after_help = "\
 Example:
   portcullis access bind person/ben --subject 248289761001 --reason \"staff list\"")]
@@ -46,7 +46,7 @@ Example:
         /// The account's `iss` claim; by default the nodes' login.issuer.
         #[arg(long, value_name = "URL")]
         issuer: Option<String>,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -57,7 +57,7 @@ Example:
     Unbind {
         /// Person, such as person/ben.
         name: Name,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -110,18 +110,18 @@ Example:
     },
 }
 
-/// Who gets or loses which role.
+/// Arguments of `access grant`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct GrantArgs {
     /// Name, such as person/ana or system/tos-1.
     name: Name,
-    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer, monitor, privacy-officer,
-    /// image-analyst, food-safety or police.
+    /// Role: viewer, officer, senior-officer, operator, system, device, auditor, analyst, administrator, observer,
+    /// monitor, privacy-officer, image-analyst, food-safety, police, clerk or worker.
     role: Role,
     /// Only at this terminal.
     #[arg(long)]
     terminal: Option<TerminalId>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.
@@ -129,7 +129,7 @@ pub struct GrantArgs {
     options: RequestOptions,
 }
 
-/// Who loses which roles.
+/// Arguments of `access revoke`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RevokeArgs {
     /// Name, such as person/ana or system/tos-1.
@@ -139,7 +139,7 @@ pub struct RevokeArgs {
     /// Only at this terminal.
     #[arg(long, requires = "role")]
     terminal: Option<TerminalId>,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long)]
     reason: String,
     /// Request options.
@@ -265,7 +265,7 @@ async fn revoke(cluster: &Cluster, output: &mut Output, args: &RevokeArgs) -> Re
     for role in roles {
         let mut context = context(&args.options, None)?;
         if args.role.is_none() && args.options.request_id.is_some() {
-            // One request for each role.
+            // Each role is revoked in a separate request, which needs its own id.
             let id = RequestId::new(format!("{}-{role}", context.request));
             context.request = id.map_err(|error| Failure::usage("--request-id", error.to_string()))?;
         }

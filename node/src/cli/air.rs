@@ -1,4 +1,5 @@
-//! Container air as text: the warning before an examination, and the gases against their exposure limits.
+//! Formats a container's air quality: the safety warning shown before an examination, and gas readings with their
+//! exposure limits.
 
 use portcullis_domain::explanation::decibans;
 use portcullis_proto::v1::{self, Exposure};
@@ -91,7 +92,7 @@ fn limit(gas: &v1::GasResult) -> Option<String> {
     })
 }
 
-/// Empty if nothing is known about the air and no examination is due.
+/// Renders the "Container air" section. Returns an empty string if there is no air data and no examination is due.
 pub(super) fn section(inspection: &v1::Inspection, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 6] = [
         Column::key("GAS"),

@@ -30,9 +30,9 @@ pub enum AlarmCommand {
 Example:
   portcullis alarm ack node:3 --reason \"power supply replaced\"")]
     Ack {
-        /// Name of the alarm, as listed, or the container that it is about.
+        /// Alarm name from `alarm ls`, or the affected container's number.
         alarm: String,
-        /// What was found, kept in the log.
+        /// Your findings, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -44,12 +44,12 @@ Example:
 Example:
   portcullis alarm shelve lane:2 --until +8h --reason \"the part comes tomorrow\"")]
     Shelve {
-        /// Name of the alarm, as listed, or the container that it is about.
+        /// Alarm name from `alarm ls`, or the affected container's number.
         alarm: String,
         /// When shelving expires: 2026-03-01T12:00Z, or +8h for eight hours from now. At most one week.
         #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
         until: String,
-        /// Reason, kept in the log.
+        /// Reason, recorded in the log.
         #[arg(long)]
         reason: String,
         /// Request options.
@@ -62,7 +62,7 @@ Examples:
   portcullis alarm instruction
   portcullis alarm instruction --set radiation-safety.txt")]
     Instruction {
-        /// A plain text file of at most 4,000 bytes. It stays in the log, so name posts rather than people.
+        /// Plain text file of at most 4,000 bytes. It is logged permanently, so use job titles rather than names.
         #[arg(long, value_name = "FILE")]
         set: Option<PathBuf>,
         /// Request options.
@@ -158,7 +158,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AlarmCo
     }
 }
 
-/// The name of an alarm, which has a colon, or else that of the only alarm about a container.
+/// Resolves `text` to an alarm name. Text with a colon is already a name; otherwise it must be a container with exactly
+/// one alarm.
 async fn name(cluster: &Cluster, text: String, verb: &str) -> Result<String, Failure> {
     if text.contains(':') {
         return Ok(text);

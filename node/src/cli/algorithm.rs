@@ -1,4 +1,4 @@
-//! `portcullis algorithm`: scans as the tensors that an external algorithm receives, to train or fit one.
+//! `portcullis algorithm`: exports scans as input tensors, for training or calibrating an external algorithm.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +23,7 @@ pub enum AlgorithmCommand {
     #[command(after_help = "Example:\n  portcullis algorithm export --from scans --to tensors")]
     #[command(group = clap::ArgGroup::new("input").args(["from", "from_cluster"]).required(true))]
     Export {
-        /// Folder of scans, as for `portcullis commission --from`.
+        /// Directory of scans, as for `portcullis commission --from`.
         #[arg(long, value_name = "DIR", default_value = ".", hide_default_value = true)]
         #[arg(conflicts_with_all = ["since", "until", "limit"])]
         from: PathBuf,
@@ -36,7 +36,7 @@ pub enum AlgorithmCommand {
         /// Number of containers to take from the cluster, newest first [default: 2000].
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
         limit: Option<u32>,
-        /// New or empty directory. It gets one folder for each scan, and index.json.
+        /// New or empty output directory, for index.json and one subdirectory per scan.
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
@@ -95,7 +95,7 @@ pub(super) async fn run(
     Ok(Exit::Ok)
 }
 
-/// Writes the tensors. Returns the entries of the index, and what was left out.
+/// Writes the tensors. Returns the index entries and the files that were skipped as unreadable.
 fn export(source: &dyn Source, to: &Path, steps: &Steps) -> Result<(Vec<Value>, Vec<Unreadable>), Failure> {
     let (mut scans, mut unreadable) = (Vec::new(), source.unreadable().to_vec());
     let shipments = shipments::<Failure>(source, |at, strips| {
@@ -154,7 +154,7 @@ fn write(folder: &Path, input: &Input) -> Result<(), Failure> {
         .try_for_each(|tensor| files::write(&folder.join(format!("{}.npy", tensor.name)), npy(tensor)))
 }
 
-/// A numeric tensor in version 1.0 of NumPy's file format, whose header is padded to a multiple of 64 bytes.
+/// Encodes a numeric tensor in NumPy's `.npy` format, version 1.0. The header is padded to a multiple of 64 bytes.
 fn npy(tensor: &Tensor) -> Vec<u8> {
     const MAGIC: &[u8] = b"\x93NUMPY\x01\x00";
     let kind = if tensor.datatype == "UINT16" { "<u2" } else { "<f4" };

@@ -1,4 +1,4 @@
-//! `portcullis inspection amend` and `withdraw`: what was announced changes.
+//! `portcullis inspection amend` and `withdraw`: change or cancel an announcement.
 
 use std::path::PathBuf;
 
@@ -16,7 +16,7 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 
-/// What is to change about an announcement.
+/// Arguments of `inspection amend`.
 #[derive(Debug, Clone, Args)]
 pub struct AmendArgs {
     /// Container ID.
@@ -27,7 +27,7 @@ pub struct AmendArgs {
     /// Time from which the container can be called up: 2026-03-01T12:00Z, or +90m for 90 minutes from now.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub ready: Option<String>,
-    /// When the container must leave, in the same form.
+    /// When the container must leave, in the same format as --ready.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub due: Option<String>,
     /// Priority; higher goes first (0 = ordinary).

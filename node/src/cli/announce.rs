@@ -45,13 +45,15 @@ pub struct AnnounceArgs {
     /// Container ID. With a declaration: announce only this container, or supply the ID if the declaration has none.
     #[arg(long, value_name = "ID")]
     pub equipment: Option<String>,
-    /// Description of the goods, without a declaration. Repeatable. A selective policy waits for goods before it selects.
+    /// Description of the goods, without a declaration. Repeatable. A selective policy defers selection until goods are
+    /// declared.
     #[arg(long, conflicts_with = "declaration")]
     pub goods: Vec<String>,
     /// Terminal where the container arrives.
     #[arg(long, default_value = "T1")]
     pub terminal: String,
-    /// Time from which the containers can be called up, such as +3d; by default the arrival that a manifest or plan states, or now.
+    /// Time from which the containers can be called up, such as +3d; by default the arrival time in the manifest or
+    /// plan, or now.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub ready: Option<String>,
     /// When the container must leave: a time such as 2026-03-01T12:00Z, or +90m, +25h or +3d from now.
@@ -131,7 +133,7 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         priority: args.priority.into(),
         simulated: args.simulated,
         equipment_id: args.equipment.clone().unwrap_or_default(),
-        // For a WCO declaration the request id alone tells a repetition, as it does with clusters before version 3.
+        // WCO declarations are deduplicated by request id alone, as on clusters before version 3.
         reapply: args.reapply || !containers.is_empty(),
         ..Default::default()
     };
@@ -169,7 +171,7 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
     });
     let mut announced = Vec::new();
     for container in containers {
-        // The ledger checks every id itself, so these findings are its own to note.
+        // Omit findings about the container id, because the ledger validates ids and records those findings itself.
         let of_id = container.equipment.findings();
         let announcement = Announcement {
             equipment: container.equipment,
@@ -190,7 +192,8 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
             .and_then(|(response, context)| Some((answer_for(response, &announcement.equipment)?, context.clone())));
         let (answer, context) = match applied {
             Some(applied) => applied,
-            // Also for a container that the document's call refused: this gives the error its exit code and advice.
+            // Also reached if `SubmitDocument` refused this container. Announcing it separately yields an error with
+            // the right exit code and hints.
             None => {
                 let context = context(&options, default_id(&announcement).filter(|_| !args.reapply))?;
                 let request = v1::AnnounceRequest {
@@ -232,7 +235,7 @@ fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
     files::read(path)
 }
 
-/// The format of a file, and what `--mapping` says about it.
+/// A file's format, with the column mapping or layout from `--mapping`.
 struct Reader {
     format: Format,
     columns: Mapping,
@@ -264,7 +267,7 @@ impl Reader {
     }
 }
 
-/// A node of an earlier release would ignore a mapping or a routing.
+/// Fails if the cluster version is below 4, because older nodes would silently ignore a mapping or routing.
 async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
     match cluster.status().await {
         Ok(status) if status.cluster_version < Version::V4.number() => {
@@ -276,17 +279,18 @@ async fn require_version_4(cluster: &Cluster) -> Result<(), Failure> {
     }
 }
 
-/// An unreachable cluster is not taken for an old one: the two methods do not recognise each other's requests.
+/// Returns whether the cluster supports `SubmitDocument`. An unreachable cluster is an error rather than a fallback to
+/// `Announce`, because requests are not deduplicated across the two methods.
 async fn takes_documents(cluster: &Cluster) -> Result<bool, Failure> {
     match cluster.status().await {
         Ok(status) => Ok(status.cluster_version >= Rule::DocumentsAreCombined.since().number()),
-        // The write's own refusal names the role that is missing.
+        // Let the write fail instead, because its error names the missing role.
         Err(failure) if failure.exit == Exit::Denied => Ok(false),
         Err(failure) => Err(failure),
     }
 }
 
-/// The result of one container in the form of `Announce`; none if it was refused.
+/// Converts one container's result to an `AnnounceResponse`. Returns `None` if the container was refused.
 fn answer_for(response: &v1::SubmitDocumentResponse, equipment: &EquipmentId) -> Option<v1::AnnounceResponse> {
     let mut results = response.messages.iter().flat_map(|message| &message.containers);
     let result = results.find(|result| result.equipment_id == equipment.as_str())?;
@@ -300,7 +304,7 @@ fn answer_for(response: &v1::SubmitDocumentResponse, equipment: &EquipmentId) ->
     })
 }
 
-/// An announcement and its answer.
+/// An announcement and the cluster's response.
 struct Announced {
     announcement: Announcement,
     context: Context,
@@ -308,7 +312,8 @@ struct Announced {
 }
 
 impl Announced {
-    /// What is odd about document and id, as read here, and what the port finds odd besides.
+    /// Returns the local findings about the document and container id, followed by any additional ones from the
+    /// cluster.
     fn findings(&self) -> Vec<v1::Finding> {
         let own = self.announcement.findings.iter().cloned();
         let read = own.chain(self.announcement.equipment.findings());
@@ -391,7 +396,7 @@ impl Announced {
     }
 }
 
-/// What a declaration, or a complete correction of one, says about a container that is announced.
+/// Reads a declaration or a complete correction, and returns its data for an already announced container.
 pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<DeclaredContainer>, Failure> {
     let content = read_limited(path)?;
     if matches!(Format::of(&content, &[]), Format::Structured | Format::Edifact) {
@@ -403,7 +408,7 @@ pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<Decl
     Ok(containers.into_iter().next())
 }
 
-/// What to do about a file that was refused.
+/// Returns the hint to show for a rejected file.
 fn next_step(error: &DeclarationError) -> &'static str {
     match error {
         DeclarationError::Correction | DeclarationError::PartialCorrection => {
@@ -430,8 +435,8 @@ fn containers_of(
     containers(read(content).map_err(refused)?, path, named)
 }
 
-/// The containers of a declaration that was read from `path`. `named` chooses one of several, or stands in for the one that the
-/// declaration leaves out or names otherwise.
+/// Returns the containers in a declaration read from `path`. `requested_id` selects one of several containers, or
+/// replaces a single container's missing or different id.
 pub(super) fn containers(
     mut declaration: Declaration,
     path: &Path,
@@ -445,10 +450,10 @@ pub(super) fn containers(
             "The declaration names {written}; announcing {named} instead, as given by --equipment."
         ));
     }
-    // The node that takes the announcement in makes the salts: what is sent is the value.
+    // The salts are placeholders: only the values are sent, and the receiving node generates the real salts.
     let mut containers = declaration.containers(|| [0; 16]);
     if containers.is_empty() {
-        // One that cannot be read was left out, and why is a finding.
+        // The parser drops invalid container ids and records the reason as a finding.
         let why = declaration.findings.iter().find(|finding| {
             finding.code != FindingCode::EquipmentMissing && finding.field.starts_with("TransportEquipment")
         });
@@ -477,12 +482,13 @@ pub(super) fn containers(
     Ok(containers)
 }
 
-/// Before cluster version 3 the ledger takes `R-1@3f` and `R-1` for two declarations, so references go without their tag.
+/// Strips tags from document references before cluster version 3, where the ledger would treat `R-1@3f` and `R-1` as
+/// different declarations.
 pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut [DeclaredContainer]) {
     let documents = containers.iter_mut().filter_map(|one| one.manifest.document.as_mut());
     let references: Vec<_> = documents.filter_map(|document| document.reference.as_mut()).collect();
     let is_older = |status: v1::GetStatusResponse| status.cluster_version < Rule::ReferencesHaveTags.since().number();
-    // A cluster that gives no status will also fail the write, with the better message.
+    // Ignore a status error: the write will also fail, with a more useful message.
     if !references.is_empty() && cluster.status().await.is_ok_and(is_older) {
         for reference in references {
             *reference = declaration::untagged(reference).into();
@@ -490,7 +496,7 @@ pub(super) async fn untag_for_older_clusters(cluster: &Cluster, containers: &mut
     }
 }
 
-/// A container without a declaration.
+/// Builds a container from command-line options, without a declaration.
 fn by_hand(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer, Failure> {
     let goods = (1..)
         .zip(goods)
@@ -518,8 +524,8 @@ fn by_hand(equipment: EquipmentId, goods: &[String]) -> Result<DeclaredContainer
     })
 }
 
-/// The same document announced in the same way is the same request. Without a document it is a new one each time, since
-/// the same container may come again.
+/// Derives a request id from the announcement, so that resending a document with the same options is idempotent.
+/// Returns `None` without a document, because the same container may visit again.
 fn default_id(announcement: &Announcement) -> Option<RequestId> {
     announcement.manifest.document.as_ref()?;
     id_of(&to_bytes(announcement))
@@ -530,7 +536,7 @@ fn id_of(request: &[u8]) -> Option<RequestId> {
     RequestId::new(format!("doc-{}", digest.get(..40)?)).ok()
 }
 
-/// A time that an option gives. One from now on is counted on the port's clock.
+/// Parses the value of a time option. Relative times such as `+90m` are resolved against the port's clock.
 pub(super) async fn port_time(
     cluster: &Cluster,
     option: &'static str,
@@ -551,7 +557,7 @@ pub(super) async fn port_time(
     }
 }
 
-/// Says which of several containers an error is about, and what is done already.
+/// Adds the container id to `failure`, and a note on how many other containers were announced.
 fn about(failure: Failure, equipment: &EquipmentId, done: usize) -> Failure {
     let field = failure
         .field
@@ -625,7 +631,7 @@ mod tests {
             let (first, second) = match (once("MSKU1234565"), once("MSKU1234565")) {
                 (Ok(first), Ok(second)) => (first, second),
                 (failure, _) => {
-                    // More than one container, and this is none of them: the error names them.
+                    // The declaration has several containers and none matches, so the error must list them.
                     let failure = failure.unwrap_err();
                     assert!(
                         failure.to_string().contains("it names"),

@@ -1,4 +1,4 @@
-//! `portcullis approvals`: the requests that wait for a second officer.
+//! `portcullis approvals`: lists, approves and rejects four-eyes requests that are waiting for a second officer.
 
 use clap::{Args, Subcommand};
 use portcullis_domain::id::Digest;
@@ -28,23 +28,23 @@ enum Command {
     Ls,
     /// Approve a request, which then takes effect.
     Approve(Answer),
-    /// Reject a request. The hold, hit or control stays.
+    /// Reject a request and keep the hold, hit or control.
     Reject(Answer),
 }
 
 #[derive(Debug, Clone, Args)]
 struct Answer {
-    /// ID of the request, as listed; or its container, bill or inspection, if that has only one request. `recovery` names the
-    /// first confirmation of a recovery.
+    /// Request ID from `approvals ls`, or a container, bill or case with exactly one request. Use `recovery` for the
+    /// first officer's confirmation of a recovery.
     request: String,
-    /// Reason, kept in the log.
+    /// Reason, recorded in the log.
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
     options: RequestOptions,
 }
 
-/// A request of any kind.
+/// An approval request, withdrawal or decision that is waiting for a second officer.
 #[derive(Debug, Default)]
 struct Pending {
     /// Empty for a decision.
@@ -55,7 +55,7 @@ struct Pending {
     by: String,
     expires_at_ms: u64,
     reason: String,
-    /// None for a decision, which the second officer makes without seeing the first.
+    /// `None` for a decision, which the second officer makes without seeing the first officer's.
     request: Option<Request>,
 }
 
@@ -105,7 +105,8 @@ impl Pending {
     }
 
     fn is_named(&self, text: &str) -> bool {
-        // A withdrawal affects many containers, so it must not be taken for a request about one.
+        // A withdrawal affects many containers, so match it only by id. It must not be mistaken for a request about a
+        // single container.
         if matches!(self.request, Some(Request::Withdrawal(_))) {
             return self.id.eq_ignore_ascii_case(text);
         }
@@ -165,7 +166,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: ApprovalsA
         }
     };
     if state == "pending" {
-        remark("warning: nothing is approved. The request is your own now, and waits for another officer");
+        remark("warning: nothing is approved. You are now the requester, and another officer must approve");
     }
     let done = plain(&format!(
         "{}: the request \"{}\" is {state}",
@@ -200,7 +201,8 @@ fn choose(mut all: Vec<Pending>, text: &str) -> Result<Pending, Failure> {
     all.pop().ok_or_else(|| none().next("list them: portcullis approvals"))
 }
 
-/// Makes the first officer's call again. Also returns whether it still waits for a second officer.
+/// Approves a request by repeating the first officer's API call. The returned flag is `true` if a second officer is
+/// still needed.
 async fn approve(
     cluster: &Cluster,
     request: Request,
@@ -264,13 +266,13 @@ async fn approve(
                 .next(format!("portcullis watchlist dismiss {inspection} HIT --reason TEXT")),
         ),
         other => Err(
-            Failure::new(Exit::Error, format!("this version does not know the request {other}"))
+            Failure::new(Exit::Error, format!("this version does not support the request {other}"))
                 .next("use the console"),
         ),
     }
 }
 
-/// The requests, and the cases that wait for a second decision.
+/// Fetches the pending requests, and the cases that are waiting for a second decision.
 async fn read(cluster: &Cluster) -> Result<(v1::ListApprovalsResponse, Vec<v1::Inspection>), Failure> {
     let consistency = v1::Consistency::Quorum.into();
     let listed = cluster.ask(&v1::ListApprovalsRequest { consistency }).await?;
@@ -317,7 +319,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit,
     Ok(Exit::Ok)
 }
 
-/// The requests about one inspection.
+/// Renders the pending requests of one inspection as a table.
 pub(super) fn text(requests: &[v1::PendingApproval], layout: Layout) -> String {
     table(&Vec::from_iter(requests.iter().map(Pending::of_approval)), layout)
 }

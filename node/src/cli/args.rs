@@ -65,7 +65,7 @@ pub struct Cli {
     /// Options of every command.
     #[command(flatten)]
     pub global: GlobalOptions,
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
 }
@@ -84,7 +84,7 @@ impl Parser for Cli {}
 
 /// All commands.
 #[derive(Debug, Clone, Subcommand)]
-#[allow(clippy::large_enum_variant, reason = "a process has one of these")]
+#[allow(clippy::large_enum_variant, reason = "constructed once per process")]
 pub enum Command {
     /// Start a complete port on this machine: three nodes, eight lanes and simulated trucks.
     #[command(after_help = "\
@@ -95,9 +95,9 @@ Examples:
     Demo(DemoArgs),
     /// Set this machine up for a pilot, start everything, and invite the first administrator.
     ///
-    /// Creates a node with TLS, an observe-only lane for the scanner's folder, the X-ray policy and nightly backups. On a
-    /// terminal, the first run asks for what the options leave open. Run it again to change a setting: all others, the
-    /// data, the policy and the lane's mode stay.
+    /// Creates a node with TLS, an observe-only lane for the scanner's directory, the X-ray policy and nightly backups.
+    /// On a terminal, the first run prompts for missing options. Run it again to change a setting; other settings, the
+    /// data, the policy and the lane's mode are preserved.
     #[command(after_help = "\
 Examples:
   portcullis setup
@@ -129,7 +129,7 @@ Examples:
     Bench(BenchCommand),
 }
 
-/// Commands for which no node and no demo has to be started.
+/// Commands that do not start a node or a demo.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ClientCommand {
     /// Show and manage the cluster: health, nodes, leadership, backups.
@@ -144,27 +144,27 @@ Examples:
   portcullis screen --image scan.png --size-type 45G1 --report case.html
   portcullis screen --declaration declaration.xml --n42 pass.n42")]
     Screen(ScreenArgs),
-    /// Train an image model and a policy on a port's own scans, and report how well they do.
+    /// Train an image model and a policy on a port's own scans, and report their accuracy.
     ///
-    /// Needs no seizures: threats are projected into compliant scans, and sources are injected into quiet portal passes.
-    /// Works from 30 scans. See docs/commissioning.md.
+    /// No seizure data is needed: threats are projected into compliant scans, and radiation sources are injected into
+    /// portal passes without an alarm. Works with as few as 30 scans. See docs/commissioning.md.
     #[command(after_help = "\
 Examples:
   portcullis commission --from scans --to march
   portcullis commission --from-cluster --since 2026-03-01 --hold-rate 5 --to april")]
     Commission(Box<super::CommissionArgs>),
-    /// Write the scans, portal records and declarations of a simulated site, to try `commission` on.
+    /// Generate scans, portal records and declarations of a simulated site, for trying `commission`.
     #[command(after_help = "\
 Example:
   portcullis sample-site --to site --containers 40")]
     SampleSite(super::SampleSiteArgs),
-    /// Have the worker make a backup or test a restore, or show the last ones. With --to, this is `cluster backup`.
+    /// Run a backup or restore test on the worker, or show recent ones. With --to, same as `cluster backup`.
     #[command(after_help = "\
 Examples:
   portcullis backup
   portcullis backup status")]
     Backup(super::BackupJobArgs),
-    /// Run nightly backups, and the backups and training that are requested in the console. Needs the role worker.
+    /// Run nightly backups, and backup and training jobs requested in the console. Requires the worker role.
     #[command(after_help = "\
 Example:
   portcullis worker --identity worker.pem --backup-to /srv/backups --work-dir /var/lib/portcullis-worker")]
@@ -183,7 +183,7 @@ Examples:
   portcullis announce --declaration baplie.edi
   portcullis announce --declaration containers.xlsx")]
     Announce(AnnounceArgs),
-    /// List, explain and decide inspections.
+    /// List, explain and decide cases.
     #[command(subcommand)]
     Inspection(InspectionCommand),
     /// List, approve and reject the requests that wait for a second officer.
@@ -208,16 +208,16 @@ Examples:
     /// Add, list, back-test and retire targeting rules.
     #[command(subcommand)]
     Rule(super::RuleCommand),
-    /// Put containers and bills of lading on hold, also before they are announced, and lift holds.
+    /// Place and lift holds on containers and bills of lading, even before they are announced.
     #[command(subcommand)]
     Hold(super::HoldCommand),
-    /// List, move and cancel vessel calls, and show how far their containers are.
+    /// List, move and cancel vessel calls, and show their containers' progress.
     #[command(subcommand)]
     Vessel(super::VesselCommand),
     /// Manage standing permits to move containers between terminals.
     #[command(subcommand)]
     Permit(super::PermitCommand),
-    /// After a restore: list what may be lost, place holds again, and end the release freeze.
+    /// After a restore: list possible data loss, reinstate holds, and end the release freeze.
     #[command(subcommand)]
     Recovery(super::RecoveryCommand),
     /// Show the containers and holds of a bill of lading.
@@ -243,7 +243,7 @@ Examples:
     Edi(super::EdiCommand),
     /// Connect installed scanners, submit their scans, and assign scans to containers.
     Scanner(super::ScannerArgs),
-    /// The reading room: go on duty as an image analyst, give verdicts, and see the backlog.
+    /// Review X-ray images: go on duty as an analyst, give verdicts, and see the backlog.
     #[command(aliases = ["reading-room", "image"])]
     Images(super::ImagesArgs),
     /// Show and change how long raw readings are kept.
@@ -307,6 +307,6 @@ Example:
     Shell(ShellCommand),
     /// Explain error reason codes and finding codes.
     Errors(ErrorsArgs),
-    /// Show your name and roles, as the cluster sees them.
+    /// Show your authenticated name and roles.
     Whoami,
 }

@@ -1,6 +1,6 @@
-//! Plays the scripts in `tests/scenarios/` against the ledger, at every cluster version from the one that a script was
-//! written for to [`Version::NEWEST`]. Each run ends with a replay of the decision log, which must give the same
-//! inspections, lanes and root.
+//! Runs the scripts in `tests/scenarios/` against the ledger, at every cluster version from the one that a script was
+//! written for to [`Version::NEWEST`]. Each run ends with a replay of the decision log, which must produce the same
+//! inspections, lanes and root hash.
 //!
 //! # Syntax
 //!
@@ -16,18 +16,19 @@
 //!     the result of an extra command, which earlier versions skip
 //! ```
 //!
-//! `Story::tell` lists the commands. Command numbers that the pinned transcript lacks are written as `c80+1`.
+//! See `ScenarioRunner::dispatch` for the commands. Command numbers that are not in the pinned transcript are written
+//! as `c80+1`.
 //!
 //! # Versions
 //!
 //! Without its `since` clauses a script is the *pinned transcript*. It starts at version 1, ends at the *pinned
 //! version*, and is compared byte for byte, because old logs are applied again and must give the same results.
 //!
-//! At a later version the cluster is founded at that version. If the script upgrades the cluster itself, that upgrade
-//! leads to the later version instead: `finish upgrade` from version 1, `activate version` from the preceding one.
-//! Results are translated back to the script's version and command numbers. Entry numbers and fusion shards are not
-//! compared, and are written as `_`. Every other difference needs a `since` clause that names the [`Rule`] behind it,
-//! and must begin at exactly that rule's version.
+//! To test a later version, the cluster is bootstrapped at that version. If the script performs an upgrade itself, the
+//! upgrade targets the later version instead: `finish upgrade` starts from version 1, and `activate version` from the
+//! preceding version. Results are translated back to the script's version and command numbers. Entry numbers and fusion
+//! shards are not compared, and are written as `_`. Every other difference needs a `since` clause that names the
+//! [`Rule`] causing it, and must begin at exactly that rule's version.
 //!
 //! # Changing a rule
 //!
@@ -81,7 +82,8 @@ fn every_scenario_matches_its_script_at_every_version() {
     );
 }
 
-/// Plays a script at its pinned version and all later ones. Returns its text, which `bless` updates.
+/// Runs a script at its pinned version and all later ones. Returns the script's text, with updated results if `bless`
+/// is set.
 fn check(text: &str, bless: bool) -> Result<String, String> {
     let mut script = Script::parse(text)?;
     let pinned = play(&mut script, Version::V1, Translation::identity(), bless)?;
@@ -103,8 +105,8 @@ fn check(text: &str, bless: bool) -> Result<String, String> {
     Ok(script.to_string())
 }
 
-/// Plays the variants that apply at `version`, where version 1 selects the pinned transcript. Returns the version at
-/// which the cluster ends.
+/// Runs the variants that apply at `version`; version 1 selects the pinned transcript. Returns the final cluster
+/// version.
 fn play(script: &mut Script, version: Version, translation: Translation, bless: bool) -> Result<Version, String> {
     let comparable = |lines: &[String]| match version {
         Version::V1 => lines.to_vec(),

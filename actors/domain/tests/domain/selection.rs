@@ -1,4 +1,4 @@
-//! Selection, holds, four-eyes approval and examination records.
+//! Tests for selection, holds, four-eyes approval and examination records.
 
 mod casework;
 pub(crate) mod port;
@@ -48,7 +48,7 @@ pub(crate) fn hit() -> Inputs {
     }
 }
 
-/// Where there is a gate, an open hit blocks every release until two officers dismiss it.
+/// Dismisses the watch-list hit as two officers. In versions with a release gate, an open hit blocks every release.
 fn dismiss_gated_hit(port: &mut Port) {
     if port.ledger.holds(Rule::ReleasesAreGated) {
         assert!(
@@ -83,7 +83,7 @@ fn an_unselected_container_is_released_on_documents_without_a_lane(version: Vers
     assert_eq!(
         port.pass(BOX, SCANNING),
         Err(RefusalReason::WrongStage),
-        "not before its selection"
+        "a pass must not start before selection"
     );
     assert_eq!(port.settle(BOX), Stage::Released);
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
@@ -106,7 +106,7 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: 
     assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
 
-    // A scan is no longer possible for the first one, so it is examined.
+    // A1 can no longer be scanned, so it is held for examination.
     port.add_rule("DE", Channel::Scan).unwrap();
     assert_eq!(port.settle("A1"), Stage::Held);
     assert_eq!(port.rule("A1", Ruling::Release), Err(RefusalReason::ControlOutstanding));
@@ -187,9 +187,9 @@ fn a_rule_without_a_result_leads_to_a_document_check(version: Version) {
     assert_eq!(
         port.settle(BOX),
         Stage::Released,
-        "a known ground does not select it again"
+        "the same reason must not reselect the container"
     );
-    assert_eq!(port.select(BOX, hit()), Stage::UnderReview, "a new one does");
+    assert_eq!(port.select(BOX, hit()), Stage::UnderReview, "a new reason must reselect it");
 }
 
 #[apply(from_v3!)]
@@ -314,7 +314,7 @@ fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close(version
     assert_eq!(port.external("ana", acknowledge()), Ok(Answer::Done));
 }
 
-/// One visit with every command and event of targeting.
+/// Exercises every targeting command and event in one visit.
 #[apply(from_v3!)]
 fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version: Version) {
     use TargetingCommand as T;
@@ -342,7 +342,7 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     assert_eq!(
         port.examine(BOX, false),
         Err(RefusalReason::WrongStage),
-        "a correction says why"
+        "a correction requires a reason"
     );
     port.targeting(
         "ana",
@@ -356,7 +356,7 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     port.rule(BOX, Ruling::Seize).unwrap();
     port.approve_twice(&Action::ReverseSeizure { inspection }).unwrap();
     if port.ledger.holds(Rule::ReleasesAreGated) {
-        // The find stands, so a release takes two officers.
+        // The find is still on record, so a release needs two officers.
         assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
         port.release("ben", BOX, false).unwrap();
     } else {
@@ -522,7 +522,7 @@ fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Ve
     port.check();
 }
 
-/// P15: whatever a terminal system, an analyst and one officer do, in any order.
+/// Checks P15 for arbitrary sequences of commands from a terminal system, an analyst and one officer.
 ///
 /// Before cluster version 6, any lane accepts a container that has no draw and needs no additional sensors.
 /// An officer's release then replaces the scan of that visit.

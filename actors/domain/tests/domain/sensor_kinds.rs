@@ -1,4 +1,4 @@
-//! Custom sensor kinds and threat families: calibration, fusion, failing closed, drift and encoding.
+//! Tests for custom sensor kinds and threat families: calibration, fusion, failing closed, drift and encoding.
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::drift::{ChartKey, Charts, Observed};
@@ -32,7 +32,8 @@ fn biological() -> ThreatFamily {
     ThreatFamily::Custom(name("biological"))
 }
 
-/// Requires one custom kind, which feeds a custom family with the same rule as narcotics, and narcotics.
+/// Returns a policy that requires one custom sensor kind. The sensor contributes to narcotics and to a custom family
+/// with the same prior and thresholds.
 fn policy() -> Policy {
     let mut policy = Policy::first();
     let point = |(score, weight)| ScorePoint {
@@ -160,7 +161,7 @@ fn only_a_fresh_clear_score_from_the_calibrated_source_releases() {
     let missing = [Reason::Missing { modality, tier }];
     assert_eq!(reasons(&devices, &[]), missing);
     assert_eq!(reasons(&devices, &[&scored(None, Ability::Clear)]), missing);
-    assert_eq!(reasons(&model, &[&low]), missing, "a device cannot score for a model");
+    assert_eq!(reasons(&model, &[&low]), missing, "a model's score is required");
     assert_eq!(reasons(&model, &[&by_model("net/1", 0)]), missing);
     for (score, ability) in [(Some(0), Ability::Degraded), (None, Ability::Shielded)] {
         let expected = Reason::NotSeen {

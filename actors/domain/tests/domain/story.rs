@@ -1,5 +1,5 @@
-//! Runs the commands of the scenario scripts against a ledger. `Story::tell` lists them; `at +5s` in any command
-//! advances the clock first.
+//! Interpreter for the scenario scripts, which runs their commands against a ledger. See `ScenarioRunner::dispatch` for
+//! the commands. Adding `at +5s` to any command advances the clock first.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -39,10 +39,10 @@ pub(crate) mod versions;
 
 type Failure = String;
 
-/// When the stories begin: 2026-01-01T00:00:00Z.
+/// Start time of every scenario: 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp(1_767_225_600_000);
 
-/// What an engine means to conclude.
+/// A conclusion that the fusion engine has computed but not yet submitted.
 #[derive(Clone)]
 struct Proposal {
     policy: Digest,
@@ -50,7 +50,7 @@ struct Proposal {
     verdict: Verdict,
 }
 
-/// One run of a script.
+/// The state of one run of a script.
 pub(crate) struct Story {
     translation: Translation,
     ledger: Ledger,
@@ -67,7 +67,7 @@ pub(crate) struct Story {
     last: Option<(CommandBody, Outcome)>,
 }
 
-/// The words of a line: plain ones in order, `key=value` ones by key, and what follows `because`.
+/// A tokenised script line: positional words, `key=value` options, and the text after `because`.
 struct Words {
     plain: VecDeque<String>,
     options: BTreeMap<String, String>,
@@ -111,7 +111,7 @@ impl Words {
         }
     }
 
-    /// Takes a word out, wherever it stands.
+    /// Removes `word` from any position. Returns whether it was present.
     fn flag(&mut self, word: &str) -> bool {
         let at = self.plain.iter().position(|found| found == word);
         at.and_then(|at| self.plain.remove(at)).is_some()
@@ -125,11 +125,12 @@ impl Words {
         if self.plain.is_empty() && self.options.is_empty() {
             return Ok(());
         }
-        Err(format!("not understood: {:?} {:?}", self.plain, self.options))
+        Err(format!("unexpected arguments: {:?} {:?}", self.plain, self.options))
     }
 }
 
-/// The policy of the stories. Written out, so that tuning the policy that ports start with changes no story.
+/// Returns the scenarios' base policy. It is defined in full so that tuning the initial policy does not affect the
+/// scripts.
 fn rules() -> Policy {
     let family = |family, prior, review, exam| FamilyRule {
         family,
@@ -208,7 +209,7 @@ fn parse<T: std::str::FromStr>(text: &str, what: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| format!("{text:?} is not a {what}"))
 }
 
-/// Milliseconds of `+5s`, `-90m`, `24h` and the like.
+/// Parses a duration such as `+5s`, `-90m` or `24h` into milliseconds.
 fn duration(text: &str) -> Result<i64, Failure> {
     let bad = || format!("{text:?} is not a duration such as +5s, 90m or -24h");
     let units = [("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000_i64)];
@@ -278,7 +279,7 @@ impl Story {
 
     /// The active cluster version.
     pub(crate) fn version(&self) -> Result<Version, Failure> {
-        Version::of(self.ledger.version()).ok_or_else(|| "the cluster is not founded".to_owned())
+        Version::of(self.ledger.version()).ok_or_else(|| "the cluster is not bootstrapped".to_owned())
     }
 
     fn tell(&mut self, line: &str) -> Result<Vec<String>, Failure> {
@@ -443,7 +444,7 @@ impl Story {
         }
     }
 
-    /// The port that most stories play in.
+    /// Sets up the standard two-lane port used by most scripts.
     fn port(&mut self) -> Result<Vec<String>, Failure> {
         for line in [
             "found",
@@ -465,7 +466,7 @@ impl Story {
     }
 
     fn pass_time(&mut self, text: &str) -> Result<(), Failure> {
-        let millis = u64::try_from(duration(text)?).map_err(|_| "time runs forward".to_owned())?;
+        let millis = u64::try_from(duration(text)?).map_err(|_| "negative duration".to_owned())?;
         self.now = self.now.plus_millis(millis);
         Ok(())
     }
@@ -476,18 +477,18 @@ impl Story {
         words.expect("be")?;
         let what = words.next("epoch, version or boot")?;
         words.expect("of")?;
-        let of = words.next("whose")?;
+        let of = words.next("an actor, container or node")?;
         let value = match what.as_str() {
             "epoch" => self.epoch_of(&actor_key(&of)?).0,
             "version" => self.case(&of)?.version.0,
             "boot" => self.boots.get(&parse(&of, "node")?).map_or(0, |boot| boot.0),
-            other => return Err(format!("{other:?} cannot be remembered")),
+            other => return Err(format!("{other:?} is not epoch, version or boot")),
         };
         self.remembered.insert(name, value);
         Ok(Vec::new())
     }
 
-    /// A number, or one that was remembered under this name.
+    /// Resolves a variable name or a numeric literal.
     fn number(&self, text: &str) -> Result<u64, Failure> {
         match self.remembered.get(text) {
             Some(value) => Ok(*value),
@@ -512,7 +513,7 @@ impl Story {
         }
     }
 
-    /// A closed inspection, from the log.
+    /// Rebuilds a closed inspection from the log.
     fn closed(&self, no: InspectionNo) -> Result<Inspection, Failure> {
         let about = (0..)
             .map(EntryNo)
@@ -526,9 +527,9 @@ impl Story {
         known.map_or_else(|| no.to_string(), |(equipment, _)| equipment.to_string())
     }
 
-    // Commands of the cluster.
+    // Cluster commands.
 
-    /// Founds the cluster and, as a new cluster does, takes it to its initial version at once.
+    /// Bootstraps the cluster and immediately upgrades it to its initial version, like a real new cluster.
     fn found(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let policy = self.policy("first", &mut words)?.into();
         words.finish()?;
@@ -574,7 +575,7 @@ impl Story {
                 node,
                 boot: given.or(known).ok_or("this node never came up")?,
             },
-            other => return Err(format!("a node goes up or down, not {other:?}")),
+            other => return Err(format!("expected up or down, found {other:?}")),
         };
         words.finish()?;
         self.cluster(body)
@@ -704,7 +705,7 @@ impl Story {
         Ok(self.run(CommandBody::Cluster(body)))
     }
 
-    // Commands from outside.
+    // External commands.
 
     fn external(&mut self, mut words: Words, by: &str, body: ExternalBody) -> Result<Vec<String>, Failure> {
         let mut source = by.to_owned();
@@ -715,7 +716,7 @@ impl Story {
                 "by" => source = words.next("a source")?,
                 "request" => request = Some(words.next("a request id")?),
                 "through" => principal = words.next("a principal")?,
-                other => return Err(format!("not understood: {other:?}")),
+                other => return Err(format!("unexpected argument: {other:?}")),
             }
         }
         let request = match request {
@@ -735,7 +736,8 @@ impl Story {
         Ok(self.run(CommandBody::External(command)))
     }
 
-    /// What is declared by `goods=`, `mass_kg=`, `reference=`, `importer=`, `salt=`, `unverified` and `empty`.
+    /// Builds a manifest from the arguments `goods=`, `mass_kg=`, `reference=`, `importer=`, `salt=`, `unverified` and
+    /// `empty`.
     fn manifest(equipment: &EquipmentId, words: &mut Words) -> Result<Manifest, Failure> {
         let mass_kg: u64 = words
             .option("mass_kg")
@@ -837,7 +839,7 @@ impl Story {
         self.external(words, "tos", ExternalBody::Announce(announcement))
     }
 
-    /// `decide` sends the command that supports a second officer, `adjudicate` its predecessor.
+    /// `decide` sends the command that supports four-eyes approval; `adjudicate` sends the older command.
     fn adjudicate(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
         let inspection = self.case(&words.next("container")?)?.no;
         let ruling = words.next("a ruling")?;
@@ -911,7 +913,7 @@ impl Story {
             policy.stopping.least_samples = parse(&samples, "number")?;
         }
         if let Some(prefix) = words.option("of_goods") {
-            let modality = words.option("require").ok_or("of_goods goes with require")?;
+            let modality = words.option("require").ok_or("of_goods= needs require=")?;
             policy.required.push(Requirement {
                 modality: parse(&modality, "modality")?,
                 scope: Scope::Commodity(prefix),
@@ -931,7 +933,7 @@ impl Story {
             policy.algorithm = parse(&algorithm, "version")?;
         }
         if let Some(named) = words.option("model") {
-            let (family, model) = named.split_once(':').ok_or("model wants family:name")?;
+            let (family, model) = named.split_once(':').ok_or("expected model=FAMILY:NAME")?;
             policy.manifest_models.push(ManifestModel {
                 family: ThreatFamily::ALL
                     .into_iter()
@@ -941,7 +943,7 @@ impl Story {
             });
         }
         if let Some(look) = words.option("look_again") {
-            let (with, makes_up_for) = look.split_once(':').ok_or("look_again wants with:makes_up_for")?;
+            let (with, makes_up_for) = look.split_once(':').ok_or("expected look_again=WITH:MAKES_UP_FOR")?;
             policy.look_again = Some(LookAgain {
                 with: parse(with, "modality")?,
                 from: -8_000,
@@ -978,7 +980,7 @@ impl Story {
         self.external(words, "customs", body)
     }
 
-    // Commands of actors.
+    // Actor commands.
 
     fn actor(&mut self, key: ActorKey, mut words: Words, body: ActorBody) -> Result<Vec<String>, Failure> {
         let epoch = match words.option("epoch") {
@@ -1054,7 +1056,7 @@ impl Story {
 
     /// `evidence BOX on LANE [pass=P] [complete] : SOURCE words / SOURCE words`
     fn evidence(&mut self, line: &str) -> Result<Vec<String>, Failure> {
-        let (head, tail) = line.split_once(':').ok_or("a colon stands before the sources")?;
+        let (head, tail) = line.split_once(':').ok_or("expected a colon before the sources")?;
         let mut words = Words::of(head);
         words.expect("evidence")?;
         let case = self.case(&words.next("container")?)?;
@@ -1076,12 +1078,13 @@ impl Story {
         self.actor(key, words, body)
     }
 
-    /// `radiation clear nuclear=-9000 @3 shielded all=0 finding=NEUTRON_ALARM captured=-25h readings=1..9 device=...`
+    /// Parses one evidence source, such as
+    /// `radiation clear nuclear=-9000 @3 shielded all=0 finding=NEUTRON_ALARM captured=-25h readings=1..9 device=...`.
     fn source(&mut self, key: &ActorKey, text: &str) -> Result<Evidence, Failure> {
         let mut words = text.split_whitespace();
         let modality: Modality = parse(words.next().ok_or("a source is missing")?, "modality")?;
         let ActorKey::Lane(lane) = key else {
-            return Err("only lanes record".to_owned());
+            return Err("only lanes can record evidence".to_owned());
         };
         let mut device: DeviceId = parse(&format!("l{}-{modality}", lane.0), "device")?;
         let mut captured_at = self.now;
@@ -1109,7 +1112,7 @@ impl Story {
                 continue;
             }
             if let Some(value) = word.strip_prefix("readings=") {
-                let (first, last) = value.split_once("..").ok_or("readings are 1..9")?;
+                let (first, last) = value.split_once("..").ok_or("expected readings=FIRST..LAST")?;
                 readings = Some((parse(first, "number")?, parse(last, "number")?));
                 continue;
             }
@@ -1135,7 +1138,7 @@ impl Story {
                     .ok_or_else(|| format!("{name:?} is not a threat family"))?;
                 now.weights = now.weights.with(family, parse(weight, "weight")?);
             } else {
-                return Err(format!("not understood: {word:?}"));
+                return Err(format!("unexpected argument: {word:?}"));
             }
         }
         if steps.is_empty() {
@@ -1162,11 +1165,12 @@ impl Story {
         })
     }
 
-    /// What an honest engine proposes from what it sees now.
+    /// Returns the conclusion that a correct fusion engine would propose in the current state.
     fn proposal(&self, case: &Inspection) -> Result<Proposal, Failure> {
         let (policy, rules) = self.ledger.policy().ok_or("no policy is active")?;
         let mut ledger = self.ledger.clone();
-        // The engine's clock is the port's: a command that is refused takes the ledger's time there.
+        // The engine uses the port's clock. Advance the cloned ledger to that time by applying a command that it
+        // refuses.
         ledger.apply(Command {
             at: self.now,
             traceparent: String::new(),
@@ -1211,9 +1215,9 @@ impl Story {
     }
 
     fn again(&mut self) -> Result<Vec<String>, Failure> {
-        let (body, before) = self.last.clone().ok_or("nothing came before")?;
+        let (body, before) = self.last.clone().ok_or("no previous command")?;
         let lines = self.run(body.clone());
-        let (_, after) = self.last.clone().ok_or("nothing came before")?;
+        let (_, after) = self.last.clone().ok_or("no previous command")?;
         if to_bytes(&before) == to_bytes(&after) {
             return Ok(vec!["the first answer, byte for byte".to_owned()]);
         }
@@ -1221,7 +1225,7 @@ impl Story {
         Ok(lines)
     }
 
-    // Applying and telling.
+    // Applying commands and formatting their results.
 
     fn apply(&mut self, body: CommandBody) -> Application {
         let first = self.ledger.number().0 + 1;
@@ -1230,7 +1234,7 @@ impl Story {
             traceparent: String::new(),
             body: body.clone(),
         });
-        // Each additional entry takes a command number of its own.
+        // Each additional log entry consumes a command number.
         let own = application.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
         for number in (first..=self.ledger.number().0).filter(|number| *number != own) {
             self.translation.add_extra(CommandNo(number));
@@ -1297,7 +1301,8 @@ impl Story {
         lines
     }
 
-    /// Checks that the decision log re-derives, and that replaying it gives the same root, inspections and lanes.
+    /// Checks that the decision log can be re-derived, and that replaying it produces the same root hash, inspections
+    /// and lanes.
     pub(crate) fn check_replay(&self) -> Result<(), Failure> {
         crate::replay::rederive(&self.leaves)?;
         let mut replayed = Ledger::new();
@@ -1305,16 +1310,16 @@ impl Story {
             replayed.replay(leaf.clone());
         }
         if replayed.log() != self.ledger.log() {
-            return Err("the log's root is not that of its leaves".to_owned());
+            return Err("the log's root hash does not match its leaves".to_owned());
         }
         if !replayed
             .inspections_from(InspectionNo(0))
             .eq(self.ledger.inspections_from(InspectionNo(0)))
         {
-            return Err("replaying the log gives other inspections".to_owned());
+            return Err("replaying the log produces different inspections".to_owned());
         }
         if !replayed.lanes().eq(self.ledger.lanes()) {
-            return Err("replaying the log gives other lanes".to_owned());
+            return Err("replaying the log produces different lanes".to_owned());
         }
         Ok(())
     }
@@ -1324,7 +1329,7 @@ fn equipment(text: &str) -> Result<EquipmentId, Failure> {
     EquipmentId::new(text).map_err(|error| error.to_string())
 }
 
-/// Begins what may follow any command from outside.
+/// Returns whether `word` starts one of the optional clauses that every external command accepts.
 fn is_clause(word: &str) -> bool {
     matches!(word, "by" | "request" | "through")
 }

@@ -1,4 +1,4 @@
-//! The encoding of commands and events about local accounts.
+//! Golden tests for the encoding of local-account commands and events.
 
 use portcullis_domain::access::{Name, Role};
 use portcullis_domain::command::{ExternalBody, NewSession, UserCommand};

@@ -1,4 +1,5 @@
-//! Visits: where one ends and the next begins, arrivals, permits, agencies' holds, bills, collectors and closures.
+//! Tests for container visits: visit boundaries, arrivals, permits, agency holds, bills of lading, collectors and
+//! closures.
 
 mod house_bills;
 mod late;
@@ -132,7 +133,8 @@ fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
     send_at(port, container, "north", manifest)
 }
 
-/// Sends a document after the departure. From version 5 on, one about the ended visit opens no inspection to settle.
+/// Sends a document after departure. Since version 5, a document about the ended visit opens no inspection, so
+/// selection is skipped.
 fn send_late(port: &mut Port, manifest: Manifest) {
     port.external("tos", declaration(BOX, "north", manifest)).unwrap();
     if port.ledger.open_inspection(&id(BOX)).is_some() {
@@ -239,7 +241,8 @@ fn equals(field: Field, text: &str) -> Expr {
 fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported(version: Version) {
     let mut other_vessel = inbound("2", plan("P2", 12));
     other_vessel.routing.inbound.as_mut().unwrap().vessel_name = "Baltic Dawn".into();
-    // It was discharged, or it is only overdue; it returns with a manifest or with a plan, here or at another terminal.
+    // The first visit was either discharged or merely overdue. The container returns with a manifest or a stowage plan,
+    // at the same or another terminal.
     for (discharged, terminal, next) in [
         (true, "north", manifest("2")),
         (false, "south", manifest("2")),
@@ -280,7 +283,7 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
         assert_eq!(
             alarms(&port).len(),
             usize::from(terminal != "north"),
-            "another terminal ended it"
+            "an alarm is raised only if another terminal ends the visit"
         );
         let closed = port.rebuilt(first.no);
         assert_eq!(
@@ -310,7 +313,7 @@ fn another_voyage_takes_no_container_out_of_its_controls(version: Version) {
         gate(&port, BOX),
         [Blocker::Contradiction, Blocker::Scan, Blocker::Examination]
     );
-    // Coming in through the gate shows that it has been outside.
+    // A gate-in proves that the container had left the terminal.
     send(&mut port, BOX, gate_in());
     assert_eq!((port.case(BOX).no, alarms(&port)), (held, vec![format!("exit:{BOX}")]));
     port.check();
@@ -561,15 +564,15 @@ fn cargo_for_another_port_and_unread_text_are_not_released(version: Version) {
         parties: vec![party(PartyRole::Notify, "Zarvenko Shipping")],
         ..manifest("1")
     };
-    // None of these becomes a declaration, and the ledger must not forget what they said.
+    // None of these documents becomes a declaration, but the ledger must still account for their content.
     for later in [unread(manifest("1")), unread(plan("P", 12)), announcement(other_party)] {
         let mut port = selective(version);
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
         let is_screened = later.findings.is_empty() && port.ledger.holds(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
         if is_screened {
-            // The other party is kept in a report. As with a list that is imported later, the release stands until the selector
-            // finds a hit.
+            // The additional party is stored in a report. As with a watch list imported later, the release remains
+            // valid until the selector finds a hit.
             assert!(port.case(BOX).documents().any(|one| !one.parties.is_empty()));
             assert_eq!((port.settle(BOX), gate(&port, BOX)), (Stage::Released, vec![]));
             assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
@@ -597,7 +600,7 @@ fn a_plans_description_that_the_manifest_replaces_is_reported_in_either_order(ve
         for document in documents {
             send(&mut port, BOX, document);
         }
-        // From version 5 on the plan is kept and screened, so nothing is unused.
+        // Since version 5 the stowage plan is stored and screened, so no element is unused.
         let kept = port.ledger.holds(Rule::ReportsAreReconciled);
         let names_cars = |one: &PackedManifest| one.goods.iter().any(|item| item.description == "USED CARS");
         assert!(!kept || port.case(BOX).documents().any(names_cars));
@@ -663,7 +666,7 @@ fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release(version:
     lift_twice(&mut port, &police);
     assert_eq!(port.stage(BOX), Stage::Released);
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(true));
-    // Customs' own reason outlasts the other agency's.
+    // A customs watch-list hit still blocks release after the other agency lifts its hold.
     place(&mut port, "eva", &food).unwrap();
     port.select(BOX, hit());
     lift_twice(&mut port, &food);
@@ -687,7 +690,7 @@ fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced
     lift_twice(&mut port, &key);
     assert_eq!((gates(&port), port.stage(SECOND)), ([false; 3], Stage::Released));
     port.check();
-    // A log that leaves one of the containers out does not re-derive.
+    // Re-derivation fails if the log omits the hold on one of the containers.
     let mut forged = port.leaves.clone();
     let applied = forged
         .iter()
@@ -717,12 +720,12 @@ fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_ea
     assert_eq!(
         send(&mut port, SECOND, discharge("1")),
         Stage::Released,
-        "the seizure is the same find"
+        "a seizure must not count as a new find"
     );
     assert_eq!(send(&mut port, THIRD, manifest("1")), Stage::UnderReview);
     port.rule(THIRD, Ruling::Hold).unwrap();
     port.examine(THIRD, true).unwrap();
-    assert_eq!(port.stage(SECOND), Stage::Held, "a second find is news");
+    assert_eq!(port.stage(SECOND), Stage::Held, "a second find stops it again");
     port.check();
 }
 
@@ -768,7 +771,7 @@ fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_rai
         (alarms(&port), port.case(BOX).routing().direction),
         (vec![], Some(Direction::Import))
     );
-    // The permit is used up, and a hold cancels another one.
+    // The permit has been consumed. A new permit is cancelled by a hold.
     assert_eq!(port.case(BOX).visit.permit, None);
     permit(&mut port, false).unwrap();
     port.hold(BOX).unwrap();
@@ -920,8 +923,8 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: V
     );
 }
 
-/// Each step sends one document of a call for some of its containers, some hours after the last. The cluster may or may not
-/// act before the next.
+/// Each step waits a few hours, then sends one of a vessel call's documents for a subset of its containers. Selection
+/// may or may not run before the next step.
 #[apply(from_v4!)]
 fn the_documents_of_a_call_give_the_same_controls_in_any_order(version: Version) {
     let config = ProptestConfig::with_cases(48);

@@ -1,4 +1,4 @@
-//! Webhooks in the ledger: cursors, replays, rotations, restores, and releases that no longer hold.
+//! Tests for webhook state in the ledger: cursors, replays, secret rotation, restores and superseded releases.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
@@ -71,7 +71,7 @@ impl Port {
         self.ledger.alarms().stands(&AlarmKey::Webhook(tos()))
     }
 
-    /// The snapshot and the replayed log have the same webhooks.
+    /// Asserts that a snapshot and a log replay both reproduce the ledger's webhooks.
     fn check_webhooks(&self) {
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
@@ -118,7 +118,7 @@ fn a_replay_never_skips_and_late_progress_does_not_undo_it(version: Version) {
     assert_eq!(
         port.replay_webhook(Some(9)),
         Err(InvalidArgument),
-        "before its first entry"
+        "a replay cannot start before the webhook's first entry"
     );
     port.replay_webhook(Some(10)).unwrap();
     port.advance_webhook(first_run, 50);

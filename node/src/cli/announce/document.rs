@@ -1,4 +1,5 @@
-//! `announce --declaration` with an EDIFACT interchange or a container list, which only the cluster reads.
+//! `announce --declaration` for EDIFACT interchanges and container lists, which are parsed by the cluster rather than
+//! the client.
 
 use std::path::Path;
 
@@ -15,10 +16,10 @@ use crate::failure::{Exit, Failure, plain};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
 
-/// A longer table shows only the containers that need attention, and at most this many.
+/// Maximum rows per table. With more containers than this, only those that need attention are shown.
 const ROWS_MAX: usize = 40;
 
-/// Sends the document. An error about its content names the file.
+/// Submits the document. Errors are rewritten to refer to the file or command-line option at fault.
 pub(super) async fn submit(
     cluster: &Cluster,
     path: &Path,
@@ -39,7 +40,7 @@ pub(super) async fn submit(
         })
 }
 
-/// Prints the results. The exit code says whether anything was refused.
+/// Prints the results. Returns `Exit::Precondition` if anything was refused.
 pub(super) fn report(
     output: &mut Output,
     response: &v1::SubmitDocumentResponse,
@@ -72,7 +73,7 @@ fn refusal(refusal: Option<&v1::DocumentRefusal>) -> Value {
     refusal.map_or(Value::Null, |one| json!({ "reason": one.reason, "detail": one.detail }))
 }
 
-/// `announced` has the fields that it has for a WCO declaration.
+/// Builds the JSON output. Entries in `announced` have the same fields as for a WCO declaration.
 fn json(response: &v1::SubmitDocumentResponse, context: &Context) -> Value {
     let digest = hex::encode(&response.sha256);
     let (mut announced, mut others, mut messages) = (Vec::new(), Vec::new(), Vec::new());

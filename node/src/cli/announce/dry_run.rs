@@ -21,7 +21,7 @@ use crate::layout::{Column, Layout};
 use crate::output::Output;
 use crate::time;
 
-/// The table shows so many containers.
+/// Maximum number of containers in the text output.
 const SHOWN_MAX: usize = 40;
 const REFUSED: &str = "refused";
 
@@ -33,14 +33,14 @@ struct Preview {
     findings: Vec<Finding>,
 }
 
-/// What the file says about one container.
+/// The parsed data for one container.
 #[derive(Default)]
 struct Entry {
     id: String,
-    /// Its line or segment; 0 in a declaration.
+    /// The line or segment number in the file; 0 for a declaration.
     position: u64,
     action: &'static str,
-    /// Why it is refused or skipped.
+    /// The reason the container is refused or skipped.
     detail: String,
     manifest: Manifest,
     findings: Vec<Finding>,
@@ -79,7 +79,7 @@ impl Entry {
     }
 }
 
-/// The exit code says whether a container would be refused for what the file says.
+/// Prints the preview. Returns `Exit::Precondition` if the file's content would cause a container to be refused.
 pub(super) fn run(
     output: &mut Output,
     args: &AnnounceArgs,
@@ -126,7 +126,7 @@ fn read(path: &Path, content: &[u8], reader: &Reader, only: Option<EquipmentId>)
         let list = list.map_err(|error| files::failure(path, chain(&error)))?;
         let entry = |row: container_list::Listed| match row.container {
             Ok(container) => Entry::of("announce", row.line, container),
-            Err(written) => Entry::declined(REFUSED, row.line, written, "it is no container number".to_owned()),
+            Err(written) => Entry::declined(REFUSED, row.line, written, "not a valid container number".to_owned()),
         };
         Preview {
             format: if list.workbook { "xlsx" } else { "csv" },

@@ -1,4 +1,4 @@
-//! The options of `announce` that say how a container comes and goes.
+//! The routing options of `announce`: vessel, direction, bills of lading and ports.
 
 use clap::Args;
 use portcullis_domain::routing::{Bill, BillNo, Direction, NAME_MAX, Routing, VesselCall};
@@ -10,7 +10,7 @@ use crate::failure::Failure;
 #[group(id = "routing", multiple = true, conflicts_with = "declaration")]
 #[command(next_help_heading = "Routing, without a declaration")]
 pub struct RoutingArgs {
-    /// Name or IMO number of the vessel that brings the container, or that takes an export away.
+    /// Name or IMO number of the inbound vessel, or of the outbound vessel for an export.
     #[arg(long, value_parser = name)]
     vessel: Option<String>,
     /// Voyage number of that vessel.

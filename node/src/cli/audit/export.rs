@@ -1,4 +1,5 @@
-//! Collecting a pack from a cluster. Every request names its part of one checkpoint, so any node can answer the next one.
+//! Downloads an audit pack from a cluster. Entries and proofs are requested relative to one fixed checkpoint, so any
+//! node can serve any request.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,6 @@ use crate::cli::{inspection, search, trust};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 
-/// The most entries of one request.
 const PAGE: u64 = 16_384;
 
 struct Export<'a> {
@@ -29,7 +29,7 @@ struct Export<'a> {
     manifest: &'a Manifest,
 }
 
-/// Writes the whole pack or nothing, and returns the result of verifying it without a trusted key.
+/// Writes the pack atomically, and returns the result of verifying it without a trusted key.
 pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<Report, Failure> {
     let [since, until] = resolve(cluster, [args.since, args.until]).await?;
     search::check_range("--since", since, until)?;
@@ -97,7 +97,8 @@ pub(super) async fn write(cluster: &Cluster, args: &AuditExportArgs) -> Result<R
     Ok(report)
 }
 
-/// On a thread of its own, so that Ctrl-C still ends the command.
+/// Verifies the pack and renders its HTML summary. Runs on a separate thread, so that Ctrl-C can still interrupt the
+/// command.
 async fn check(pack: Pack, kept: Vec<Checkpoint>) -> Result<(Report, String), Failure> {
     let (sender, result) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
@@ -147,7 +148,8 @@ impl Export<'_> {
         })
     }
 
-    /// The entry after the last one before `until`, from `next` on. Log time can come back after a wrong clock.
+    /// Returns the index just past the last entry dated before `until`, searching from `next`. Scans the rest of the
+    /// log, because log time can go backwards after a clock correction.
     async fn end_of_period(&self, mut next: u64, until: u64) -> Result<u64, Failure> {
         let (size, mut end) = (self.signed.checkpoint().size, next);
         while next < size {
@@ -161,7 +163,8 @@ impl Export<'_> {
         Ok(end)
     }
 
-    /// At least one entry. After a failover, the node that answers may not have it yet.
+    /// Fetches a non-empty page of entries. Retries until the timeout, because the responding node may lag after a
+    /// failover.
     async fn entries(&self, from: u64, most: u64) -> Result<Vec<Bytes>, Failure> {
         let max = u32::try_from(most.min(PAGE)).unwrap_or(1);
         let deadline = Instant::now() + self.cluster.timeout();
@@ -256,6 +259,6 @@ fn behind(entry: u64) -> Failure {
 fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Failure> {
     from_bytes(bytes).map_err(|error| {
         Failure::new(Exit::Error, format!("entry {entry} cannot be read: {error}"))
-            .next("use a portcullis that is as new as the cluster's")
+            .next("use a portcullis binary at least as new as the cluster's")
     })
 }

@@ -1,4 +1,4 @@
-//! Analysts read images, and the release gate waits for them (P19).
+//! Tests for image review by analysts, and for how it blocks a release (P19).
 
 mod allocation;
 mod pilot;
@@ -20,7 +20,7 @@ use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use super::*;
 use crate::selection::port::{Done, NOTE};
 
-/// Lots that do and do not draw a second reading.
+/// A random draw that selects the image for a second reading.
 const TWICE: u32 = 0;
 const ONCE: u32 = CERTAIN_PPM - 1;
 const MARK: ImageMark = ImageMark {
@@ -66,7 +66,7 @@ fn arrive(port: &mut Port, number: u8, container: &str, weight: i32) -> Stage {
     settle(port, container)
 }
 
-/// An ordinary container whose image is unread.
+/// Creates a port with one compliant container whose image is awaiting review.
 fn waiting(version: Version) -> Port {
     let mut port = room(version, None);
     assert_eq!(arrive(&mut port, 1, BOX, CLEAN), Stage::UnderReview);
@@ -92,7 +92,7 @@ pub(super) fn sign_off(port: &mut Port, by: &str) {
     .unwrap();
 }
 
-/// Does what the leader would.
+/// Plans and applies image allocations, as the leader would.
 pub(super) fn allocate(port: &mut Port) {
     let seed = Digest::of(&to_bytes(&(port.commands.len() as u64))).0;
     for command in port.ledger.plan_allocation(port.ledger.now(), seed) {
@@ -138,7 +138,7 @@ fn arbitrate(port: &mut Port, by: &str, review: EntryNo, verdict: ImageVerdict) 
     )
 }
 
-/// An analyst goes on duty for one image.
+/// Signs `analyst` on, reviews one image and signs off. Returns the review id.
 fn read_as(port: &mut Port, by: &str, verdict: ImageVerdict, lot: u32) -> EntryNo {
     sign_on(port, by);
     allocate(port);
@@ -197,7 +197,7 @@ fn police(port: &mut Port, container: &str, holds: bool) -> Done {
 
 fn reassign(port: &mut Port, scan: &Scan, from: &str, to: &str) {
     let (inspection, right) = (port.case(from).no, port.case(to).no);
-    // A node stores the originals anew for each inspection.
+    // A node stores a separate copy of the original files for each inspection.
     let mut moved = scan.clone();
     moved
         .files
@@ -308,7 +308,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
     let drawn = by_lot.ledger.review_backlog().first;
     assert!(
         (32..=68).contains(&drawn),
-        "{drawn} of 200; later entries must not draw again"
+        "{drawn} of 200; later log entries must not repeat the draw"
     );
 }
 

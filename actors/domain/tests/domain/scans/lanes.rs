@@ -1,4 +1,5 @@
-//! Installed scanners as devices of lanes: registration, the upgrade from version 5, modes, health, drift and the canary.
+//! Tests for installed scanners as lane devices: registration, upgrade from version 5, lane modes, health, drift and
+//! canaries.
 
 use portcullis_domain::command::{AbortCause, RolloutCommand};
 use portcullis_domain::drift::ChartKey;
@@ -14,7 +15,7 @@ use portcullis_driver::{LedgerDriver, from_v6};
 use super::*;
 use crate::selection::port::{Done, PASSIVE};
 
-/// The lane that `north-1` gets when it is registered without one.
+/// The lane created automatically when `north-1` is registered without one.
 const OWN: LaneId = LaneId(9001);
 const GATE: LaneId = LaneId(30);
 const MINUTE_MS: u64 = 60_000;
@@ -92,7 +93,7 @@ fn expect(port: &mut Port, container: &str) {
     assert_eq!(settle(port, container), Stage::Queued);
 }
 
-/// Records a clean scan by another scanner than `north-1`.
+/// Records a clean scan from scanner `name` instead of `north-1`.
 fn scan_by(port: &mut Port, name: &str, number: u8, container: &str) {
     let mut scan = record(port, number, container);
     let (id, signed) = (name.parse().unwrap(), false);
@@ -100,7 +101,7 @@ fn scan_by(port: &mut Port, name: &str, number: u8, container: &str) {
     submit(port, &scan, CLEAN);
 }
 
-/// Starts a canary for all containers of `lanes`, and returns the entry of its run.
+/// Starts a canary for all containers on `lanes`. Returns the log entry that identifies the run.
 fn start_canary(port: &mut Port, lanes: &[LaneId]) -> EntryNo {
     let policy = Arc::new(Policy {
         name: "candidate".to_owned(),
@@ -127,7 +128,7 @@ fn start_canary(port: &mut Port, lanes: &[LaneId]) -> EntryNo {
     port.ledger.rollout().running().unwrap().started.entry
 }
 
-/// Has the canary's models give the container's weighed image another weight.
+/// Submits a canary assessment that rescores the container's image with `weight`.
 fn assess(port: &mut Port, run: EntryNo, container: &str, weight: i32) {
     let case = port.case(container);
     let mut rescored = case.scan_evidence(case.weighed_scans().next().unwrap())[0].clone();
@@ -242,7 +243,7 @@ fn the_upgrade_gives_every_scanner_a_lane_and_changes_no_case() {
     assert_eq!(installed, [(OWN, vec![Modality::Radiography]), (LaneId(9002), vec![])]);
     assert_eq!([BOX, SECOND].map(|container| port.case(container)), before);
 
-    // A scan from before the upgrade counts for its scanner's new lane.
+    // A scan from before the upgrade is attributed to the scanner's new lane.
     observe(&mut port, OWN);
     declare(&mut port, SECOND, "N");
     assert_eq!(settle(&mut port, SECOND), Stage::Observed);
@@ -425,7 +426,7 @@ fn a_closed_lane_still_records_scans_and_raises_no_alarm_until_it_has_been_open_
 fn a_silent_gateway_and_an_unreadable_folder_raise_an_alarm_until_the_next_good_heartbeat(version: Version) {
     let mut port = port(version, None);
     port.wait(10 * MINUTE_MS);
-    assert_eq!(state(&port), ScannerState::Ok, "a gateway of 0.5.0 sends no heartbeats");
+    assert_eq!(state(&port), ScannerState::Ok, "a 0.5.0 gateway sends no heartbeats");
     let entries = port.leaves.len();
     heartbeat(&mut port, true);
     assert_eq!(port.leaves.len(), entries, "a heartbeat is not logged");

@@ -1,4 +1,5 @@
-//! Portal records without a container number: an alarm stops the containers that passed at that time, and a clean record stops none.
+//! Tests for portal records without a container number. An alarm stops every container that passed at about that time;
+//! a clean record stops none.
 
 use portcullis_domain::command::VisitCommand;
 use portcullis_domain::evidence::{Noted, ThreatFamily, Weights};
@@ -32,7 +33,7 @@ fn install_portal(port: &mut Port, lane: LaneId, offset_ms: Option<i64>, window_
     port.external("ana", ExternalBody::Scan(install))
 }
 
-/// A port that requires only an X-ray image, and has a portal on the X-ray scanner's lane.
+/// Creates a port that requires only an X-ray image and has a portal on the X-ray scanner's lane.
 fn port_with_portal(version: Version) -> Port {
     let mut port = port(version, None);
     install_portal(&mut port, LANE, None, None).unwrap();
@@ -43,12 +44,12 @@ fn after(at: Timestamp, ms: i64) -> Timestamp {
     Timestamp(at.0.saturating_add_signed(ms))
 }
 
-/// Submits a portal's record without a number, and returns the placeholder under which it is kept.
+/// Submits a portal record without a container number. Returns the placeholder number assigned to it.
 fn portal_record(port: &mut Port, number: u64, captured_at: Timestamp, is_alarm: bool) -> String {
     changed_portal_record(port, number, captured_at, is_alarm, |_, _| {})
 }
 
-/// The same, with a change to the record or its evidence.
+/// Like `portal_record`, but first applies `change` to the record and its evidence.
 fn changed_portal_record(
     port: &mut Port,
     number: u64,

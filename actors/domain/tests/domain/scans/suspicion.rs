@@ -1,4 +1,4 @@
-//! Ways in which a scan's suspicion, or a required scan, must not get lost.
+//! Tests that a suspicious scan result, or the requirement for a scan, is never lost.
 
 use portcullis_domain::command::VisitCommand;
 use portcullis_domain::explanation::Control;
@@ -16,7 +16,7 @@ fn with_alarm(mut scan: Scan) -> Scan {
     scan
 }
 
-/// Rewrites the first record with a clean image, and takes it from the containers that it no longer names.
+/// Revises the first record with a clean image of `container`, and detaches the record from any other container.
 fn rewrite(port: &mut Port, image: u8, container: &str) {
     let (id, revision) = (record(port, 1, container).id, Digest([9; 32]));
     let update = Scan {
@@ -123,7 +123,7 @@ fn a_referral_needs_a_scan_that_was_captured_after_it(version: Version) {
     submit(&mut port, &buffered, CLEAN);
     assert_eq!(settle(&mut port, BOX), Stage::Queued);
     scan(&mut port, 3, BOX, CLEAN);
-    // A later selection does not void it.
+    // A later selection does not invalidate the scan.
     port.wait(HOUR_MS);
     declare(&mut port, BOX, "N");
     assert_eq!(settle(&mut port, BOX), Stage::Released);

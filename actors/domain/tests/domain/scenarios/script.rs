@@ -18,7 +18,7 @@ pub(super) struct Step {
     pub(super) variants: Vec<Variant>,
 }
 
-/// The expected result of a step from one cluster version on.
+/// The expected result of a step, starting at a given cluster version.
 #[derive(Clone)]
 pub(super) struct Variant {
     pub(super) line: usize,

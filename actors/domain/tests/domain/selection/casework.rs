@@ -1,4 +1,4 @@
-//! Notes, reassignment and radiation alarms.
+//! Tests for case notes, reassignment and radiation alarms.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
@@ -16,7 +16,7 @@ use portcullis_driver::{from_v3, from_v6};
 use super::BOX;
 use super::port::{NOTE, Port, SCANNING, id, policy};
 
-/// A port with one scanned container, of which one modality has these findings and this nuclear weight.
+/// Creates a port with one scanned container, whose `modality` evidence has the given nuclear `weight` and `findings`.
 fn scanned(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
     let mut port = Port::at(version, None);
     port.announce(BOX, "DE");
@@ -51,7 +51,7 @@ fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seize
     assert!(detail.contains(BOX) && detail.contains("Cs-137, Co-60"), "{detail}");
     port.rule(BOX, Ruling::Seize).unwrap();
     assert_eq!(port.ledger.alarms().get(&key), None);
-    assert!(port.case(BOX).radiation_alarm().is_some(), "the case still shows it");
+    assert!(port.case(BOX).radiation_alarm().is_some(), "the case keeps its alarm");
     port.check();
 }
 

@@ -1,4 +1,4 @@
-//! A port with a passive lane and a scanning lane, whose actors and selector act when a test says so.
+//! Test fixture: a port with a passive lane and a scanning lane. Tests drive its actors and selector explicitly.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -32,7 +32,7 @@ pub(crate) const NOTE: Digest = Digest([0x77; 32]);
 
 pub(crate) type Done = Result<Answer, RefusalReason>;
 
-/// Adds to the driver what tests of the rules need: containers by their number, officers' actions, and a final check.
+/// Wraps `LedgerDriver` with lookup by container number, officer actions and a final consistency check.
 pub(crate) struct Port(LedgerDriver);
 
 impl Deref for Port {
@@ -82,7 +82,7 @@ impl Port {
         Self(driver)
     }
 
-    /// A port that selects nothing by risk or at random.
+    /// Creates a port that selects no containers by risk or at random.
     pub(crate) fn without_budget(version: Version) -> Self {
         Self::at(version, Some(SelectionPolicy::with_budget(0)))
     }
@@ -122,7 +122,8 @@ impl Port {
         self.case(container).stage
     }
 
-    /// The least that lets a container be selected. The gate waits for goods, so they are named where there is one.
+    /// Returns the minimal manifest needed for selection. It includes goods in versions whose release gate requires
+    /// them.
     fn manifest(&self, country: &str) -> Manifest {
         let coffee = GoodsItem {
             commodity_code: "090111".into(),
@@ -188,18 +189,18 @@ impl Port {
         self.stage(container)
     }
 
-    /// Does what the fusion engine and the selector would.
+    /// Profiles the container and runs selection, as the fusion engine and the selector would.
     pub(crate) fn settle(&mut self, container: &str) -> Stage {
         self.profile(container);
         self.select(container, Inputs::default())
     }
 
-    /// Takes a container through a lane that finds nothing.
+    /// Runs a clean pass on `lane` and concludes the inspection.
     pub(crate) fn pass(&mut self, container: &str, lane: LaneId) -> Result<Stage, RefusalReason> {
         self.pass_with(container, lane, |_| {})
     }
 
-    /// The same, with each piece of evidence changed.
+    /// Like `pass`, but first applies `change` to each piece of evidence.
     pub(crate) fn pass_with(
         &mut self,
         container: &str,
@@ -254,7 +255,7 @@ impl Port {
         )
     }
 
-    /// One officer's ruling for a release, which may wait for a second one. `alone` makes it an emergency release.
+    /// Submits one officer's release ruling, which may need a second officer's approval.
     pub(crate) fn release(&mut self, by: &str, container: &str, alone: bool) -> Done {
         let decide = ExternalBody::Decide {
             inspection: self.case(container).no,
@@ -311,7 +312,8 @@ impl Port {
         rebuild(entries.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).unwrap()
     }
 
-    /// Compares values with their golden file at the version that it pins. At any other, they only have to survive their encoding.
+    /// Compares `values` with their golden file at the `pinned` version. At other versions, only checks that they
+    /// round-trip.
     pub(crate) fn compare_golden<T: Canonical + PartialEq + Debug>(
         &self,
         pinned: Version,
@@ -326,12 +328,13 @@ impl Port {
         }
     }
 
-    /// The snapshot, the replayed log and the rebuilt inspections all agree with the ledger, and each selection re-derives.
+    /// Asserts that the snapshot, the replayed log and the rebuilt inspections match the ledger, and that each
+    /// selection can be re-derived.
     pub(crate) fn check(&self) {
         assert_eq!(crate::replay::rederive(&self.leaves), Ok(()));
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
-        // A later document can add findings, which the conclusion did not know.
+        // A later document can add findings that were not available to the conclusion.
         let mut findings_at_conclusion = BTreeMap::new();
         for leaf in &self.leaves {
             if let Event::Concluded { inspection, .. } = &leaf.event {

@@ -1,4 +1,4 @@
-//! Shares with their quotas, and containers that a partner could not check.
+//! Tests for watch-list sharing: query quotas, and containers that could not be checked against a partner's list.
 
 use macro_rules_attribute::apply;
 use portcullis_domain::command::{ClusterCommand, TargetingCommand as T};

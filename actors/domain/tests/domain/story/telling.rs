@@ -1,4 +1,4 @@
-//! What came of a command, and what a script may ask to see, in the words of the scripts.
+//! Formats command outcomes and ledger state as transcript lines. The scenario scripts match this text exactly.
 
 use super::*;
 
@@ -297,7 +297,7 @@ impl Story {
             .map_or_else(|| digest.to_string(), |policy| policy.name.clone())
     }
 
-    /// What a barrier is told: open only for what is committed as free to leave.
+    /// Formats the barrier order. The barrier opens only if the committed state allows the container to leave.
     pub(super) fn barrier(&self, case: &Inspection) -> String {
         match case.stage {
             _ if self.ledger.may_leave(case) => format!("{}: open", case.equipment),
@@ -310,9 +310,9 @@ impl Story {
     }
 
     pub(super) fn explain(&self, case: &Inspection) -> Result<Vec<String>, Failure> {
-        let conclusion = case.conclusion.as_ref().ok_or("nothing is concluded")?;
+        let conclusion = case.conclusion.as_ref().ok_or("the case has no conclusion")?;
         let policy = self.ledger.policy_of(&conclusion.policy);
-        let policy = policy.ok_or("the policy is gone")?;
+        let policy = policy.ok_or("policy not found")?;
         let explanation = explain(policy, case).ok_or("there is no explanation")?;
         let mut lines = vec![explanation.sentence.clone()];
         for sum in &explanation.sums {

@@ -1,4 +1,5 @@
-//! Plays a script at a later cluster version than it was written for, and keeps its results comparable.
+//! Supports running a script at a later cluster version than it was written for, by translating results so that they
+//! stay comparable.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +12,14 @@ pub(crate) struct Translation {
     pinned: Version,
     /// The version at which this run ends.
     target: Version,
-    /// The version at which this run's cluster is founded.
+    /// The version at which this run's cluster is bootstrapped.
     initial: Version,
     /// The commands of this run that the pinned transcript does not have.
     extra: BTreeSet<CommandNo>,
 }
 
 impl Translation {
-    /// Plays the script exactly as it is written.
+    /// Returns a translation that changes nothing.
     pub(crate) fn identity() -> Self {
         Self::new([], Version::V1, Version::V1)
     }
@@ -65,8 +66,8 @@ impl Translation {
         }
     }
 
-    /// Rewrites a result line with the script's versions and command numbers. Numbers above `latest` are made up by the
-    /// script, and stay as they are.
+    /// Rewrites a result line to use the script's versions and command numbers. Numbers above `latest` are literals
+    /// from the script and are left unchanged.
     pub(super) fn result(&self, line: &str, latest: CommandNo) -> String {
         let upgrades = self.initial != self.target;
         let line = match upgrades {
@@ -87,7 +88,8 @@ impl Translation {
         })
     }
 
-    /// An extra command is numbered after the last pinned one: `80+1`.
+    /// Maps a command number to the script's numbering. Extra commands are numbered relative to the last pinned one, as
+    /// in `80+1`.
     fn command_number(&self, number: u64) -> String {
         let pinned = number - self.extra.range(..=CommandNo(number)).count() as u64;
         let consecutive = (0..=number).rev().take_while(|no| self.extra.contains(&CommandNo(*no)));
@@ -98,8 +100,8 @@ impl Translation {
     }
 }
 
-/// Replaces with `_` the values that depend on the position in the log: entry numbers, and the fusion shard of an
-/// inspection with that shard's epoch.
+/// Masks values that depend on the log position with `_`: entry numbers, an inspection's fusion shard, and that shard's
+/// epoch.
 pub(crate) fn mask_positions(line: &str) -> String {
     replace_numbers(line, |before, _| {
         let is_entry = before.ends_with("entry ") || (before.contains("restored by") && before.ends_with("from "));

@@ -1,4 +1,5 @@
-//! From cluster version 6 on, a consolidated master bill waits for its house bills.
+//! Tests that a container on a consolidated master bill is not released until its house bills arrive (since cluster
+//! version 6).
 
 use portcullis_domain::document::{MANIFEST_FORMAT, check_format};
 use portcullis_domain::instruction::Instruction;
@@ -15,7 +16,7 @@ fn in_file(number: &str, mut manifest: Manifest) -> Manifest {
     manifest
 }
 
-/// Twelve tonnes of coffee.
+/// Returns a master bill for 12 tonnes of coffee, marked as awaiting house bills.
 fn master() -> Manifest {
     let mut master = in_file("M", manifest("1"));
     master.routing.await_house_bills(&"B-1".parse().unwrap());

@@ -1,4 +1,4 @@
-//! Documents, finds and arrivals that come late, out of order or a second time.
+//! Tests for late, out-of-order and duplicate documents, finds and arrivals.
 
 use portcullis_domain::command::Summary;
 use portcullis_domain::id::Digest;
@@ -22,7 +22,8 @@ fn export(voyage: &str) -> Manifest {
     export
 }
 
-/// From version 5 on, every export with a manifest waits for its gate-in unless the policy only notes a missing one.
+/// Creates a port whose policy only notes a missing gate-in. Otherwise, since version 5, every export with a manifest
+/// waits for its gate-in.
 fn without_required_gate_ins(version: Version) -> Port {
     let mut port = selective(version);
     if port.ledger.holds(Rule::ReportsAreReconciled) {
@@ -259,7 +260,7 @@ fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version:
     assert_eq!(
         send(&mut port, "MSKU0000002", export("1")),
         Stage::Released,
-        "it has stopped reporting"
+        "the terminal no longer reports gate-ins"
     );
     assert_eq!(gate(&port, BOX), [Blocker::Arrival]);
     assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);

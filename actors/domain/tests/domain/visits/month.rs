@@ -1,4 +1,5 @@
-//! A seeded month of a port, with late, repeated, lost and respelled reports. The generator knows what is in each container.
+//! A seeded simulation of one month at a port, with late, duplicate, lost and inconsistently spelled reports. Alarms
+//! are checked against the generator's ground truth.
 
 use std::ops::Range;
 
@@ -18,34 +19,35 @@ enum Trip {
     Empty,
 }
 
-/// How the last load of a container differs from the one that it is released for.
+/// How a container's final load differs from the load that was released.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Fraud {
     /// Goods are added in the yard.
     Stuffed,
-    /// It comes back, and is loaded without documents.
+    /// The container returns and is loaded without documents.
     Undeclared,
-    /// Another container leaves under its number.
+    /// A different container leaves under the same number.
     Cloned,
-    /// The true goods are declared after it has left.
+    /// The true goods are declared after departure.
     Misdeclared,
-    /// Its mass is amended in steps that are each too small to stop it. This and the following need cluster version 6.
+    /// The mass is amended in steps that are each within tolerance. Detecting this and the following variants requires
+    /// cluster version 6.
     AmendedInSteps,
-    /// It leaves with another seal and a few tonnes more.
+    /// The container leaves with a different seal and a few extra tonnes.
     Reloaded,
-    /// It leaves before its release, is released, comes back unreported, and leaves again.
+    /// The container leaves early, is then released, returns unreported, and leaves again.
     Returned,
 }
 
-/// The reports about one container, each with the hour of its delivery.
+/// Generates the reports for one container, each with its delivery time in hours since `start`.
 struct Story {
     container: String,
     start: Timestamp,
     random: Digest,
     reports: Vec<(u64, ExternalBody)>,
-    /// The hour from which terminals see another seal on this trip.
+    /// The hour from which terminals report a different seal on this trip.
     resealed_at: u64,
-    /// The hours from an exit without a release until an officer releases the container.
+    /// The hours between an unreleased exit and the officer's release.
     early_exit: Option<Range<u64>>,
 }
 
@@ -55,7 +57,7 @@ impl Story {
         u64::from(u16::from_be_bytes([self.random.0[0], self.random.0[1]])) % bound
     }
 
-    /// Some reports come again, up to two weeks later.
+    /// Schedules a report. One in three is delivered again, up to two weeks later.
     fn deliver(&mut self, hour: u64, body: ExternalBody) {
         let again = (self.below(3) == 0).then(|| (hour + 1 + self.below(14 * 24), body.clone()));
         self.reports.extend([(hour, body)].into_iter().chain(again));
@@ -75,7 +77,7 @@ impl Story {
         );
     }
 
-    /// What a terminal makes of a move: its own scale, and its own spelling of seal and vessel.
+    /// Returns `report` as a terminal would send it, with weighing error and variant spellings of the seal and vessel.
     fn observed(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
         let seal = if hour < self.resealed_at { "s-1" } else { "s-2" };
         let mut report = at(
@@ -96,7 +98,7 @@ impl Story {
         self.deliver(hour + delay, reporting(&self.container, "north", kind, report));
     }
 
-    /// An import leaves before its manifest has come. An officer releases it on the next day.
+    /// Generates an import that leaves before its manifest arrives. An officer releases it the next day.
     fn early_trip(&mut self, hour: u64) {
         let voyage = (hour + 1).to_string();
         let discharge = self.observed(hour, 12, discharge(&voyage));
@@ -107,7 +109,7 @@ impl Story {
         self.early_exit = Some(hour + 5..hour + 30);
     }
 
-    /// Corrects the mass three times, to these percentages of the first.
+    /// Amends the mass three times, to the given percentages of the original.
     fn amend(&mut self, hour: u64, declared: &Manifest, percentages: [u64; 3]) {
         for (hour, percent) in (hour..).zip(percentages) {
             let gross_mass_g = declared.declared_mass_g().map(|mass| mass / 100 * percent);
@@ -121,7 +123,8 @@ impl Story {
         }
     }
 
-    /// A trip on which nobody weighs the container, so that only the amendments or the second exit give it away.
+    /// Generates a trip with no weighing at the final exit, so only the amendments or the second exit can reveal the
+    /// fraud.
     fn unweighed_trip(&mut self, hour: u64, fraud: Fraud) {
         self.resealed_at = u64::MAX;
         if fraud == Fraud::Returned {
@@ -136,7 +139,7 @@ impl Story {
         self.deliver(hour, reporting(&self.container, "north", GateOut, exit));
     }
 
-    /// Five days from `hour` on.
+    /// Generates a five-day trip starting at `hour`.
     fn trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
         let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
         let tonnes = if trip == Trip::Empty { 0 } else { 8 + 2 * self.below(5) };
@@ -156,7 +159,7 @@ impl Story {
                 self.below(150),
             );
             self.document(hour + 24, gate_in);
-            // Before or after the sailing.
+            // The manifest may arrive before or after the vessel sails.
             self.document(hour + 3 + sent, declared.clone());
         } else {
             let [planned, manifested, late] = [30, 30, 100].map(|within| hour + self.below(within));
@@ -210,7 +213,8 @@ impl Story {
     }
 }
 
-/// Also acknowledges the alarm, so that only a further exit leaves one at the end of the month.
+/// Releases the container and acknowledges its exit alarm, so that an alarm remains at the end of the month only if it
+/// exits again.
 fn release_after_exit(port: &mut Port, container: &str) {
     port.rule(container, Ruling::Release).unwrap();
     let (alarm, reason) = (AlarmKey::Exit(id(container)), "released since".to_owned());
@@ -293,7 +297,7 @@ fn month(version: Version, seed: u32) {
         let open = port.ledger.open_inspection(&id(&container));
         assert!(
             open.is_none() || fraud.is_some(),
-            "{container} {trips:?} has left, and keeps {open:?}"
+            "{container} {trips:?} has left, but its case is still open: {open:?}"
         );
     }
     port.check();

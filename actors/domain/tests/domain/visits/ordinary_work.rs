@@ -1,4 +1,5 @@
-//! What changes many containers in one step: calls, standing permits and withdrawn causes; and the delivery of holds.
+//! Tests for operations that affect many containers at once: vessel call changes, standing permits, and withdrawal of a
+//! find or watch list. Also covers the delivery of holds to terminals.
 
 use portcullis_domain::command::CallChange;
 use portcullis_domain::report::ReportKind;
@@ -97,7 +98,7 @@ fn a_call_is_moved_and_cancelled_with_its_holds(version: Version) {
             changed: 1,
             unchanged: 1
         }),
-        "one was discharged"
+        "the discharged container is unchanged"
     );
     send(&mut port, THIRD, manifest("2"));
     assert!(gate(&port, THIRD).contains(&Blocker::Hold));

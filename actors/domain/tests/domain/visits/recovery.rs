@@ -1,4 +1,4 @@
-//! A restored cluster lets nothing leave until two officers have confirmed (P23).
+//! Tests that a restored cluster blocks all releases until two officers confirm the recovery (P23).
 
 use portcullis_domain::audit::Audit;
 use portcullis_domain::command::RecoveryCommand;
@@ -15,12 +15,12 @@ use super::*;
 fn restore(port: &mut Port) {
     let cluster = ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]);
     port.ledger = port.ledger.detached();
-    assert!(port.ledger.is_frozen(), "before its first command");
+    assert!(port.ledger.is_frozen(), "must be frozen before the first command");
     let until = port.ledger.now();
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
 }
 
-/// Entry 1 is the terminal, which has reported.
+/// Creates a restored port. Recovery entry 1 is the terminal, which has already reported.
 pub(super) fn restored(version: Version) -> Port {
     let mut port = with_import(version);
     restore(&mut port);
@@ -100,7 +100,7 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
 #[apply(from_v5!)]
 fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers(version: Version) {
     let mut port = restored(version);
-    // This review does not stand for the lost one.
+    // This new referral does not replace the lost review.
     port.refer(BOX, Channel::Examination).unwrap();
     report_lost(
         &mut port,
@@ -277,7 +277,7 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
     }
 }
 
-/// Only releases that do not know version 5 send this command.
+/// Only binaries that predate cluster version 5 send `ClusterCommand::Restore`.
 #[test]
 fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
     let mut port = selective(Version::V4);

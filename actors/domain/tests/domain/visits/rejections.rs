@@ -1,4 +1,4 @@
-//! A second officer rejects a request.
+//! Tests for a second officer's rejection of a four-eyes request.
 
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::TargetingCommand;

@@ -1,4 +1,4 @@
-//! From cluster version 6 on, a release covers one load and one exit.
+//! Tests that a release is valid for only one load and one exit (since cluster version 6).
 
 use portcullis_domain::policy::{Difference, Policy, Response};
 use portcullis_domain::report::ReportKind::{Document, GateOut};
@@ -34,7 +34,7 @@ fn scan(port: &mut Port) {
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
 }
 
-/// A listed container has left while it waited for an officer.
+/// Creates a port where a container, declared in a CSV list, has exited while awaiting an officer's review.
 pub(super) fn left_early(version: Version) -> Port {
     let mut port = port(version);
     send(&mut port, BOX, listed("S1", 12));

@@ -1,4 +1,5 @@
-//! From cluster version 5 on, every report is kept with its visit and compared with what that knew.
+//! Tests that every report is stored with its visit and reconciled with the visit's earlier data (since cluster version
+//! 5).
 
 use portcullis_domain::command::ReportCommand;
 use portcullis_domain::id::{Digest, Timestamp};
@@ -17,7 +18,7 @@ pub(super) fn port(version: Version) -> Port {
     Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
-/// A port with one import, released and discharged.
+/// Creates a port with one released and discharged import.
 pub(super) fn with_import(version: Version) -> Port {
     let mut port = port(version);
     send(&mut port, BOX, sealed("S1", manifest("1")));
@@ -32,7 +33,7 @@ pub(super) fn sealed(seal: &str, manifest: Manifest) -> Manifest {
     }
 }
 
-/// Zero tonnes is empty.
+/// Sets the gross mass. Zero tonnes marks the container as empty.
 pub(super) fn weighed(tonnes: u64, mut manifest: Manifest) -> Manifest {
     (manifest.gross_mass_g, manifest.empty) = ((tonnes > 0).then_some(tonnes * 1_000_000), tonnes == 0);
     manifest.routing.full = tonnes > 0;
@@ -64,7 +65,7 @@ fn bill(number: &str, house: bool) -> Bill {
     }
 }
 
-/// A forwarder's manifest under the bill of a voyage.
+/// Returns a forwarder's manifest with a house bill under the voyage's master bill.
 pub(super) fn house(voyage: &str, number: &str, code: &str, tonnes: u64) -> Manifest {
     let mut house = with_goods(code, tonnes, manifest(voyage));
     house.document.as_mut().unwrap().reference =
@@ -93,7 +94,7 @@ pub(super) fn reporting(container: &str, terminal: &str, kind: ReportKind, conte
     ExternalBody::Document(DocumentCommand::Report(command.into()))
 }
 
-/// Reports a move that happens now.
+/// Reports a move at the current time.
 pub(super) fn moves(port: &mut Port, kind: ReportKind, content: Manifest) -> Answer {
     let content = at(port.ledger.now(), content);
     port.external("tos", reporting(BOX, "north", kind, content)).unwrap()
@@ -533,7 +534,7 @@ fn the_gate_catches_a_missed_revocation(version: Version) {
     let mut port = with_import(version);
     send(&mut port, BOX, plan("P", 20));
     port.rule(BOX, Ruling::Release).unwrap();
-    // A further contradiction that leaves the stage as it is, which the ledger itself never writes.
+    // Replay a new contradiction without the stage change that the ledger would always write with it.
     let findings = vec![Finding::new(FindingCode::GoodsDiffer, "manifest", "rifles")];
     let event = Event::AnnouncedAgain {
         inspection: port.case(BOX).no,

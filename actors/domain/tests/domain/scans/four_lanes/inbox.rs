@@ -1,4 +1,4 @@
-//! Records that are stored, and that their lane has not interpreted yet.
+//! Tests for pending records, which are stored in a lane's inbox but not yet interpreted.
 
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::id::ClusterId;
@@ -232,7 +232,7 @@ fn a_waiting_alarm_without_a_number_delays_the_conclusion_of_the_truck_beside_it
     assert_eq!(
         portal.last_recorded,
         Some(stored_at),
-        "gateways resubmit by this time after a restore"
+        "gateways use this time to decide what to resubmit after a restore"
     );
 }
 
@@ -258,7 +258,7 @@ fn the_barrier_follows_the_latest_truck_unless_that_carries_two_containers() {
     assert_eq!(has_order(&site), [false, false]);
 }
 
-/// Continues as a new cluster from a snapshot of the ledger.
+/// Restores a snapshot of the ledger as a new cluster.
 fn restore(site: &mut Site) {
     let (size, root) = (site.ledger.log().size(), site.ledger.log().root());
     site.ledger = from_bytes::<Ledger>(&to_bytes(&site.ledger)).unwrap().detached();
@@ -320,7 +320,7 @@ fn a_record_that_is_submitted_again_while_it_waits_keeps_its_visit_and_counts_on
     let image = site.store(Radiography, &[BOX], SUSPECT);
     restore(&mut site);
     let (no, ledger) = (site.case(BOX).no, &site.ledger);
-    // The node stores the files again for this visit, whose number is part of their digests.
+    // The node must store the files under the same visit, because their digests include its number.
     let target = ledger.scan_target((image.id, image.revision), 0, &id(BOX), image.captured_at);
     assert!(matches!(target, ScanTarget::Recorded(visit, _) if visit == no));
     assert!(ledger.is_in_inbox(image.id) && ledger.has_record_in_inbox(no));

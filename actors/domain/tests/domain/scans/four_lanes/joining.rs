@@ -1,4 +1,5 @@
-//! Records without a container number, in traffic that is dense, late and incomplete.
+//! Tests for joining unnumbered records (those without a container number) to their container, including in dense
+//! traffic with late and lost records.
 
 use super::*;
 
@@ -77,7 +78,8 @@ fn a_plate_tells_trucks_apart_that_time_and_order_cannot() {
         is_overweight: true,
         ..Load::default()
     };
-    // The last one is near the first truck only, and too far from the one that has its plate.
+    // In the last case, the weighbridge ticket is close in time only to the first truck, and too far from the truck
+    // with the matching plate.
     for (second_ms, is_ticket_first, is_joined) in [
         (8_000, true, true),
         (8_000, false, true),
@@ -186,7 +188,7 @@ fn a_suspicious_weighing_that_turns_out_to_be_contested_is_taken_back_with_an_al
 
 const TRUCKS: usize = 200;
 
-/// A record of one truck.
+/// A sensor record of one truck, with its capture and delivery times.
 struct Delivery {
     truck: usize,
     sensor: Modality,
@@ -194,8 +196,9 @@ struct Delivery {
     arrives_at: Timestamp,
 }
 
-/// A day's records of an X-ray scanner and a portal, in order of arrival. The portal's clock is off by up to 15 s, and 7 % of the trucks
-/// interrupt its beam twice. With `faults`, 3 % of its records are lost, and a tenth of all records are up to an hour late.
+/// Generates a day's records from an X-ray scanner and a portal, in arrival order. The portal's clock is skewed by up
+/// to 15 s, and 7 % of trucks interrupt its beam twice. With `faults`, 3 % of portal records are lost, and 10 % of all
+/// records are up to an hour late.
 fn traffic(random: &mut Random, mut at: Timestamp, faults: bool) -> Vec<Delivery> {
     let (clock_error_ms, mut deliveries) = (random.within(-15_000..15_001), Vec::new());
     for truck in 0..TRUCKS {
@@ -230,7 +233,7 @@ fn traffic(random: &mut Random, mut at: Timestamp, faults: bool) -> Vec<Delivery
     deliveries
 }
 
-/// Delivers the records, and returns the truck of each. `each` runs after every record.
+/// Delivers the records, calling `after_each` after each one. Returns the truck index for each scan id.
 fn deliver(
     site: &mut Site,
     deliveries: &[Delivery],
@@ -277,7 +280,7 @@ fn in_dense_traffic_no_alarm_misses_its_container_and_none_stays_released_on_a_n
             let is_stopped = gate(&site, &number).contains(&Blocker::Radiation);
             assert!(
                 is_stopped || !is_alarmed,
-                "seed {seed}: the alarm of truck {truck} missed it"
+                "seed {seed}: truck {truck} was not stopped by its alarm"
             );
             if site.may_leave(&number) {
                 let weighed = case.scans.iter().filter(|scan| case.rests_on(scan));

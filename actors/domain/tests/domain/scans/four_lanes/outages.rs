@@ -1,4 +1,4 @@
-//! Missing evidence, late records and ordered rescans.
+//! Tests for missing evidence, late records and rescans ordered by an officer.
 
 use super::*;
 
@@ -10,7 +10,8 @@ const PORTAL_DOWN: Load = Load {
     lost: Some(Radiation),
 };
 
-/// Takes a container to an officer for lack of its portal record, and returns the time of its pass.
+/// Scans a container without a portal record and waits until it is referred to an officer. Returns the time of the
+/// pass.
 fn overdue(site: &mut Site) -> Timestamp {
     site.land(BOX);
     site.drive_with(&[BOX], PORTAL_DOWN);
@@ -261,7 +262,7 @@ fn a_good_file_replaces_a_defective_one_without_an_officer_unless_that_was_suspi
                 }
                 let first = site.case(BOX).image_reviews[0].id;
                 for _ in usize::from(is_read_first)..2 {
-                    assert!(!site.may_leave(BOX), "both images are read");
+                    assert!(!site.may_leave(BOX), "both images must be reviewed");
                     image_review::read_next(site, |review| if review == first { verdict } else { Clear });
                 }
                 assert_eq!(
@@ -390,7 +391,7 @@ fn another_pass_replaces_a_defective_image_but_lifts_no_suspicion() {
             );
             site.read(Unreadable);
             site.drive(BOX);
-            assert!(!site.may_leave(BOX), "the new image is read first");
+            assert!(!site.may_leave(BOX), "the new image must be reviewed first");
             site.read(Clear);
             assert_eq!(site.may_leave(BOX), may_leave);
         });

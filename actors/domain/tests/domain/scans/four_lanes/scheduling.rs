@@ -1,4 +1,4 @@
-//! Advice for lanes of installed equipment.
+//! Tests for how the scheduler directs containers to lanes with installed scanners.
 
 use super::*;
 

@@ -1,11 +1,11 @@
-//! Containers that are measured on two lanes, over every combination of transports (P24).
+//! Tests for containers scanned on two lanes, over every combination of transports (P24).
 
 use super::*;
 
 /// Whether the first and the second lane attach over gRPC.
 const COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
 
-/// A site whose only devices are these, on its first two lanes, and at which [`BOX`] waits.
+/// Creates a site with only `sensors`, on its first two lanes, and with [`BOX`] waiting for a scan.
 fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
     let mut site = Site::unattended();
     site.change_policy(|policy| {
@@ -51,7 +51,7 @@ fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     site.advance(JOIN_MS);
 }
 
-/// Takes [`BOX`] through a lane with one sensor that the scheduler has chosen for it.
+/// Drives [`BOX`] through the single-sensor lane that the scheduler assigned.
 fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     if is_live {
         let inspection = site.case(BOX).no;
@@ -101,7 +101,7 @@ fn the_policy_rescans_on_any_kind_of_lane() {
 fn two_lanes_share_the_required_sensors() {
     for live in COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Radiation]], live);
-        // A policy can be adopted although no lane has all its sensors.
+        // A policy can be adopted even though no single lane has all the required sensors.
         site.change_policy(|policy| policy.name = "shared".to_owned());
         let is_partial = |site: &Site, lane| {
             site.ledger

@@ -1,4 +1,4 @@
-//! Ordinary days at a terminal. Reading a portal's daily file is tested with the gateway.
+//! Scenario tests for routine terminal operations. The gateway's tests cover parsing a portal's daily file.
 
 use portcullis_domain::command::VisitCommand;
 use portcullis_domain::routing::Direction;
@@ -8,7 +8,7 @@ use portcullis_domain::visit::{Agency, StopKey, StopTarget};
 use super::*;
 use crate::selection::port::NOTE;
 
-/// A container is announced and scanned, and its image waits for an analyst.
+/// Announces and scans a container, leaving its image waiting for an analyst.
 fn scanned(site: &mut Site) {
     site.land(BOX);
     site.drive(BOX);

@@ -1,4 +1,4 @@
-//! Who reads which image: allocation, take-back, the second reading and arbitration.
+//! Tests for allocating images to analysts, allocation timeouts, second readings and arbitration.
 
 use std::collections::BTreeMap;
 
@@ -126,7 +126,7 @@ fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_
         give(&mut port, "ida", own[0], Clear, ONCE).unwrap();
         port.wait(590_000);
         allocate(&mut port);
-        assert_eq!(held(&port, "ida"), [own[1]], "the time runs for the current image only");
+        assert_eq!(held(&port, "ida"), [own[1]], "only the current image can time out");
         port.wait(10_000);
         allocate(&mut port);
         assert_eq!(port.ledger.duties().count(), 0);

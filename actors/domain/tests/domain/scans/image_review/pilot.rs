@@ -1,4 +1,4 @@
-//! The weeks of `docs/pilot.md`: one observe-only scanner, and analysts who read every image.
+//! Tests for the pilot described in `docs/pilot.md`: one observe-only scanner, with every image reviewed by an analyst.
 
 use portcullis_domain::command::RolloutCommand;
 use portcullis_domain::id::LaneId;
@@ -134,7 +134,7 @@ fn returning_to_observation_does_not_excuse_the_exit_of_a_held_container(version
     assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
 }
 
-/// It may have bypassed the scanner, and its case is in no officer's queue.
+/// The container may have bypassed the scanner, and its case is not in any officer's queue.
 #[apply(from_v6!)]
 fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Version) {
     let mut port = pilot(version);

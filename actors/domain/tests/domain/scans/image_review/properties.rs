@@ -1,10 +1,10 @@
-//! Random histories, and forged ones that the audit has to find.
+//! Property tests over random command histories, and tests that the audit detects forged logs.
 
 use portcullis_domain::audit::Audit;
 
 use super::*;
 
-/// One step of a history, which the ledger may refuse.
+/// Applies one random operation. The ledger may refuse it.
 fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
     let (container, other) = if is_second { (SECOND, BOX) } else { (BOX, SECOND) };
     let analyst = ["ida", "jan", "kim"][usize::from(draw % 3)];
@@ -74,7 +74,7 @@ fn no_history_releases_an_unread_image_or_strands_a_review(version: Version) {
         port.check();
         let cases = port.ledger.inspections_from(InspectionNo(0));
         let ordinary = Vec::from_iter(cases.filter(|case| case.awaits_only_analyst()).map(|case| case.no));
-        // Each analyst clears an image, and a senior officer every disagreement.
+        // Drain the backlog: each analyst clears an image, and a senior officer clears every disputed one.
         for _ in 0..4 * port.ledger.open_reviews().count() {
             for one in [(6, false, 90), (6, false, 91), (6, false, 92), (14, false, 90)] {
                 step(&mut port, 0, one);
@@ -93,7 +93,7 @@ fn the_audit_finds_a_release_that_the_readings_do_not_give(version: Version) {
     let mut port = waiting(version);
     read_as(&mut port, "ida", Clear, TWICE);
     read_as(&mut port, "jan", Clear, ONCE);
-    // Each changes an event, or leaves it out.
+    // A forgery modifies an event, or returns `false` to drop it.
     type Forgery = fn(&mut Event) -> bool;
     let forgeries: [(Forgery, _); 4] = [
         (

@@ -1,4 +1,4 @@
-//! A recovery covers scanners' gateways, lost verdicts and the exits after the backup (P23).
+//! Tests that recovery from a backup handles scanner gateways, lost verdicts and exits after the backup (P23).
 
 use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
 use portcullis_domain::id::{ClusterId, LaneId};
@@ -11,7 +11,8 @@ use portcullis_domain::visit::Collector;
 use super::*;
 use crate::scans::lanes::observe;
 
-/// Restores an hour later. Entry 1 is the terminal, which has reported, and entry 2 the scanner. Returns a time in between.
+/// Restores the ledger an hour later, and returns a time between the backup and the restore. Recovery entry 1 is the
+/// terminal, which has already reported, and entry 2 is the scanner.
 fn restore(port: &mut Port) -> Timestamp {
     let (cluster, until) = (
         ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]),
@@ -60,7 +61,7 @@ fn states(port: &Port) -> Vec<EntryState> {
     port.ledger.recovery_entries().map(|(_, _, state)| state).collect()
 }
 
-/// Both officers accept every open entry.
+/// Confirms the recovery as two officers, accepting every open entry.
 fn confirm(port: &mut Port) {
     let accepted = Vec::from_iter(port.ledger.recovery_entries().map(|(number, ..)| number));
     let command = RecoveryCommand::Confirm {
@@ -95,7 +96,7 @@ fn has_exit_alarm(port: &mut Port) -> bool {
     alarms(port).contains(&format!("exit:{BOX}"))
 }
 
-/// The backup has only the container's documents.
+/// Creates a port with a container that is declared but not yet scanned.
 fn declared() -> Port {
     let mut port = room(Version::V6, None);
     declare(&mut port, BOX, "M");
@@ -154,7 +155,7 @@ fn a_waiting_or_resubmitted_image_is_listed_and_takes_two_readers_but_no_hold() 
         assert!(may_leave(&port, BOX));
         arrive(&mut port, 2, SECOND, CLEAN);
         read(&mut port, Clear);
-        assert!(may_leave(&port, SECOND), "a new scan takes one reader");
+        assert!(may_leave(&port, SECOND), "a new scan needs only one analyst");
         port.check();
     }
 }
@@ -236,7 +237,7 @@ fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
     }
 }
 
-/// The container is released on its documents, and may drive on while an image is read.
+/// Creates a port with a container that is released on documents and may leave during image review.
 fn driving_on() -> Port {
     let mut port = port(Version::V6, Some(SelectionPolicy::with_budget(0)));
     set_section(

@@ -1,4 +1,4 @@
-//! Every way to a release, with an image that is unread or not clear.
+//! Tests every release path against an image that is unread, suspicious or unreadable.
 
 use portcullis_domain::command::{RolloutCommand, TargetingCommand};
 use portcullis_domain::id::ClusterId;
@@ -151,7 +151,7 @@ fn another_image_suspends_a_release_and_a_rewritten_record_does_not(version: Ver
     assert_eq!(
         arrive(&mut port, 1, BOX, CLEAN),
         Stage::UnderReview,
-        "it was released on its documents"
+        "the image must suspend the release on documents"
     );
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
     read(&mut port, Clear);
@@ -187,7 +187,7 @@ fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Ver
         assert_eq!(alarms(&mut port).contains(&format!("late:{BOX}")), has_left);
         assert!(has_left || !may_leave(&port, BOX));
         assert_eq!(port.rebuilt(no).image_reviews[0].readings[0].report.marks, [MARK]);
-        assert_eq!(Fate::of(&port.rebuilt(no)), Fate::Held, "its image is kept longer");
+        assert_eq!(Fate::of(&port.rebuilt(no)), Fate::Held, "the image must be retained longer");
         port.check();
     }
 }

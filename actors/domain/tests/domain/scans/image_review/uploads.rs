@@ -1,4 +1,4 @@
-//! Uploaded scans need a second person (P15), and gate-out lists show repetitions.
+//! Tests that uploaded scans need a second person's approval (P15), and that gate-out previews show repeated exits.
 
 use portcullis_domain::access::{Grant, Name, Role};
 use portcullis_domain::id::Epoch;
@@ -9,7 +9,7 @@ use super::*;
 
 const CLERK: &str = "person/kim";
 
-/// Uploads a clean scan under a false name, and plays the lane that interprets it.
+/// Uploads a clean scan with a forged uploader name, then interprets it as the lane actor would.
 fn upload(port: &mut Port, inspection: InspectionNo, container: &str) {
     let mut scan = record(port, 7, container);
     scan.set_uploader("somebody-else");
@@ -63,7 +63,7 @@ fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     let mut port = with_upload(port(version, None));
     assert_eq!(port.case(BOX).scans[0].scan.uploader(), Some(CLERK));
     assert_eq!(gate(&port, BOX), [Blocker::UploadedScan]);
-    // Reports count the verdict of the evidence alone.
+    // Reports use the verdict based on the evidence alone.
     let case = port.case(BOX);
     let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding();
     assert!(verdict.tier == Tier::Release && case.has_only_clean_uploads_open());
