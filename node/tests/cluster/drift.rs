@@ -1,4 +1,4 @@
-//! Drift in a running cluster: an alarm in the log, what rests on it is reviewed on every node, and a person takes it back.
+//! Drift in a running cluster: the alarm is logged, and every node holds affected containers until the chart is reset.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use tonic::{Code, Status};
 use crate::support::{Cluster, Refused, concluded, context, deadline, full_lane};
 
 const CALL: Duration = Duration::from_secs(5);
-/// What a device of [`full_lane`] is called in the charts.
+/// The name of the drift chart for the weighbridge of [`full_lane`].
 const CHART: &str = "device:lane-1-weighbridge";
 
-/// A policy that expects scales to weigh what none ever does, so that the first container is one too many.
+/// Returns a policy with an unreachable reference for the weighbridge, so the first container raises a drift alarm.
 fn watching() -> Policy {
     Policy {
         name: "watching".to_owned(),
@@ -63,7 +63,7 @@ async fn reset(cluster: &Cluster, id: &str, chart: &str, reason: &str) -> Result
             .reset_chart(deadline(request.clone(), CALL))
             .await
     };
-    cluster.ask("the reset is answered", ask).await
+    cluster.ask("the reset gets a response", ask).await
 }
 
 async fn adrift(cluster: &Cluster, node: u64) -> (Vec<String>, Vec<String>) {
@@ -78,10 +78,10 @@ async fn adrift(cluster: &Cluster, node: u64) -> (Vec<String>, Vec<String>) {
 }
 
 fn drifting(case: &pb::Inspection) -> Vec<(String, pb::Tier)> {
-    use pb::reason::Reason as Why;
-    let reasons = &case.conclusion.as_ref().expect("it is concluded").reasons;
+    use pb::reason::Reason;
+    let reasons = &case.conclusion.as_ref().expect("the case is concluded").reasons;
     let charts = reasons.iter().filter_map(|reason| match &reason.reason {
-        Some(Why::Drifting(chart)) => Some((chart.clone(), reason.tier())),
+        Some(Reason::Drifting(chart)) => Some((chart.clone(), reason.tier())),
         _ => None,
     });
     charts.collect()
@@ -105,7 +105,7 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
     cluster.ask("the policy is active", ask).await.unwrap();
     assert_eq!(charts(&cluster, 1).await.charts, []);
 
-    // The container that raises the alarm is judged as before it, the next one is not.
+    // The alarm does not affect the container that triggers it, only later containers.
     let raising = concluded(&cluster, &plan.visits()[0], 1).await;
     assert_eq!(drifting(&raising), []);
     let entry = raising.conclusion.unwrap().entry;
@@ -117,7 +117,7 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
     let concerned = concluded(&cluster, &plan.visits()[1], 2).await;
     assert_eq!(drifting(&concerned), [(CHART.to_owned(), pb::Tier::Exam)]);
 
-    // Every node says so, also after all of them were killed.
+    // Every node reports the alarm, even after a crash of the whole cluster.
     cluster.kill_all().await;
     for id in cluster.ids() {
         cluster.node(id).start();
@@ -136,7 +136,7 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
         assert_eq!(adrift(&cluster, node).await, expected);
     }
 
-    // Somebody looks at the scale.
+    // An operator checks the weighbridge and resets the chart.
     let invalid = |field: &str| Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", field);
     let refused = reset(&cluster, "r-1", CHART, " ").await.unwrap_err();
     assert_eq!(Refused::of(&refused), invalid("reason"));
@@ -148,12 +148,12 @@ async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_lo
         Refused::new(Code::NotFound, "UNKNOWN_CHART", "chart")
     );
     let done = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
-    let entry = done.applied.unwrap().entry.expect("it is in the log");
+    let entry = done.applied.unwrap().entry.expect("the reset is logged");
     let again = reset(&cluster, "r-4", CHART, "weighed with test masses").await.unwrap();
     assert_eq!(
         again.applied.unwrap().entry,
         Some(entry),
-        "asked again it is the same answer"
+        "a retry returns the same entry"
     );
     let event = cluster.events(3, entry, entry + 1).await.remove(0);
     assert_eq!(event.kind, "chart_reset");

@@ -1,4 +1,4 @@
-//! Drills on a cluster that runs: what they show, when they may not begin, and that nothing stays behind.
+//! Drills on a running cluster: reports, preconditions and cleanup.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -12,10 +12,9 @@ use serde_json::Value;
 use crate::support::{Cluster, DEADLINE, Demo, deadline, eventually, portcullis, program, test_data};
 
 const CALL: Duration = Duration::from_secs(5);
-/// What a drill of these tests takes at most.
 const DRILL: Duration = Duration::from_secs(120);
 
-/// A drill of one's own, patient enough for a busy machine.
+/// Writes a custom drill with time limits long enough for a busy machine, and returns its path.
 pub(crate) fn own(dir: &Path, what: &str) -> String {
     let file = dir.join("mine.toml");
     let holds = "[steady]\nanswers_within_ms = 2000\n[holds]\nsilent_at_most_ms = 15000\nback_within_s = 40\nlane_stands_at_most_s = 120";
@@ -88,7 +87,7 @@ async fn a_port_with_only_file_lanes_drills_a_gateway_instead_of_live_detectors(
     assert_eq!(lanes.as_array().unwrap().len(), 1, "{lanes}");
 }
 
-/// Waits until every node says so.
+/// Waits until every node agrees that the drill's preconditions are met.
 pub(crate) async fn may_begin(arguments: &[&str]) {
     eventually("the drill may begin", async || {
         let plan = portcullis(&[&["drill", "plan"], arguments].concat(), DEADLINE).await;
@@ -162,7 +161,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
     );
     let began = by(operator, &format!("log entry {}", report["entry"])).await.good();
     assert!(began.to_string().contains("person/officer-2"), "{began}");
-    assert_eq!(by(operator, &run).await.code, Some(16), "the approval is used");
+    assert_eq!(by(operator, &run).await.code, Some(16), "an approval is single-use");
 
     if let Some(data) = test_data("a role at the terminal of exercises") {
         by(operator, "announce --equipment MSKU1234565 --goods tea")
@@ -180,7 +179,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
         let denied = by(operator, &replay).await;
         assert!(
             denied.stderr.contains("another place"),
-            "no device of a real lane: {denied:?}"
+            "the role must not cover real lanes: {denied:?}"
         );
     }
     demo.interrupt().await;
@@ -201,7 +200,7 @@ async fn lanes_leave(does: &str) {
     )
     .await;
     let endpoint = |node: u64| demo.endpoints[node as usize - 1].as_str();
-    // Lanes that have all of their devices, each with its node.
+    // Returns (lane, hosting node) for each lane whose devices are all attached.
     let whole_at = async |node| -> Vec<(u32, u64)> {
         let listed = call(&channel(endpoint(node)), &pb::ListLanesRequest::default(), CALL)
             .await
@@ -217,9 +216,9 @@ async fn lanes_leave(does: &str) {
             .unwrap_or_default()
     };
     let host = eventually("a follower runs a lane", async || {
-        let leader = status(1).await.leader.ok_or("nobody leads")?;
+        let leader = status(1).await.leader.ok_or("no leader")?;
         let mut hosts = whole_at(1).await.into_iter().map(|(_, node)| node);
-        hosts.find(|node| *node != leader).ok_or("none does".to_owned())
+        hosts.find(|node| *node != leader).ok_or("no follower runs a lane".to_owned())
     })
     .await;
     let other = host % 3 + 1;
@@ -233,7 +232,7 @@ async fn lanes_leave(does: &str) {
         .stdout(Stdio::null())
         .spawn()
         .unwrap();
-    eventually("all lanes work elsewhere, and no device is left behind", async || {
+    eventually("all lanes and devices have moved to other nodes", async || {
         let (there, lanes) = (status(host).await, whole_at(other).await);
         let load = there
             .nodes
@@ -253,7 +252,7 @@ async fn lanes_leave(does: &str) {
     demo.interrupt().await;
 }
 
-/// Waits until a node has so many faults.
+/// Waits until `node` has `expected` active faults.
 async fn faults_at(cluster: &Cluster, node: u64, wanted: usize) {
     let mut client = DrillServiceClient::new(cluster.nodes[&node].channel.clone());
     eventually(&format!("node {node} has {wanted} faults"), async || {
@@ -275,7 +274,7 @@ async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_i
         portcullis(&arguments, DRILL).await
     };
     let refused = run(&["drill", "run", "leader-lost"]).await;
-    assert_eq!(refused.code, Some(16), "nobody starts its nodes again: {refused:?}");
+    assert_eq!(refused.code, Some(16), "the nodes have no supervisor: {refused:?}");
     assert!(refused.stderr.contains("PORTCULLIS_SUPERVISED"), "{refused:?}");
 
     let dir = tempfile::tempdir().unwrap();
@@ -342,7 +341,7 @@ async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_i
     );
 
     cluster.node(3).kill().await;
-    eventually("with an open alarm no drill begins", async || {
+    eventually("an active alarm blocks the drill", async || {
         let refused = run(&arguments).await;
         (refused.code == Some(16) && refused.stderr.contains("node:3"))
             .then_some(())

@@ -1,4 +1,4 @@
-//! `portcullis edi run` between directories and a cluster with certificates, with pydifact as the partner's parser.
+//! Tests `portcullis edi run` against an mTLS cluster, with pydifact as the partner's parser.
 
 use std::ffi::OsString;
 use std::fs;
@@ -62,7 +62,7 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     let second = port.by("system-tos-1", &once).await;
     assert!(second.stderr.contains("another gateway uses"), "{second:?}");
 
-    // The node that the gateway asks first dies; then the gateway does.
+    // Kill the node at the gateway's first endpoint, then the gateway.
     port.nodes[0].kill().await.unwrap();
     hold(&port, COFFEE).await;
     last_code(&python, &outbox, COFFEE, "7").await;
@@ -76,7 +76,7 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     let interchanges = parsed(&python, &outbox).await;
     for container in [COFFEE, ETHANOL] {
         let codes = codes(&interchanges, container);
-        // The first hold is left out if the release is already there when the gateway looks.
+        // The first hold is omitted if the container is already released when the gateway polls.
         assert!(
             codes == ["5", "4", "7"] || codes == ["4", "7"],
             "{container}: {codes:?}"
@@ -121,7 +121,7 @@ async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
         );
     }
 
-    // Unlike a missing permission, this also stops root.
+    // Replace the inbox with a file. Unlike a permission change, this also blocks root.
     fs::remove_dir(&inbox).unwrap();
     fs::write(&inbox, "").unwrap();
     assert_ne!(port.by("system-tos-1", &once).await.code, Some(0));
@@ -189,7 +189,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// The outbox in the order of its file names, as pydifact reads it.
+/// Parses the outbox with pydifact, in file name order.
 async fn parsed(python: &OsString, outbox: &Path) -> Vec<Value> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/support/parse_edifact.py");
     let output = Command::new(python)

@@ -106,7 +106,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
     assert_eq!(
         by(&port, ben, &found).await.good()["entry"],
         entry,
-        "a repetition adds nothing"
+        "a retry adds nothing"
     );
     let logged = by(&port, ben, &format!("log entry {entry}")).await.good().to_string();
     assert!(
@@ -242,7 +242,7 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
     by(&port, ben, &format!("{examine} --nothing-found")).await.good();
 
     failed(&by(&port, tos, &record("cocaine")).await, "NOT_PERMITTED");
-    // The second is a repetition, and the third finds the examination due.
+    // The second request is a retry. By the third, a new examination is already pending.
     for id in ["nqr-1", "nqr-1", "nqr-2"] {
         let alarm = by(&port, ben, &format!("{} --request-id {id}", record("cocaine"))).await;
         assert_eq!(alarm.good()["result"], "alarm");
@@ -259,7 +259,7 @@ HMX,explosives,3737,1,-20,50,1380,125,6.75,NRL table";
         assert!(note["text"].as_str().unwrap().contains(part), "{note}");
     }
 
-    // The record from before the alarm no longer opens the gate.
+    // The examination recorded before the alarm no longer satisfies the release conditions.
     failed(&by(&port, ben, &release).await, "CONTROL_OUTSTANDING");
     by(&port, ben, &format!("{examine} --nothing-found")).await.good();
     by(&port, ben, &release).await.good();

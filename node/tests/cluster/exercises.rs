@@ -1,4 +1,4 @@
-//! Exercises on a port that works: officers meet them in the queue, and learn afterwards what was in them.
+//! Exercises on a running port: they appear in the officers' queue, and their contents are revealed after the ruling.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -37,7 +37,7 @@ async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leave
         .spawn()
         .unwrap();
 
-    let case = eventually("a case waits", async || {
+    let case = eventually("a case is queued", async || {
         let queue = ask(&["inspection", "queue", "--terminal", "exercise"]).await;
         match queue["cases"][0]["inspection"].clone() {
             Value::Null => Err(queue.to_string()),
@@ -76,7 +76,7 @@ async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leave
         .unwrap();
     kill_process(pid, Signal::INT).unwrap();
     let ended = tokio::time::timeout(Duration::from_secs(60), exercise.wait_with_output()).await;
-    let ended = ended.expect("it tidies up and ends").unwrap();
+    let ended = ended.expect("the exercise cleans up and exits").unwrap();
     let report: Value = serde_json::from_slice(&ended.stdout).unwrap();
     assert!(
         ended.status.success() && report["right"].as_u64() >= Some(1),

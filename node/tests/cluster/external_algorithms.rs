@@ -1,4 +1,4 @@
-//! A lane with the server of `actors/network`, which stalls and dies.
+//! Tests a lane whose external model server (`actors/network`) stalls and then crashes.
 
 mod commissioned;
 mod model_server;
@@ -38,7 +38,7 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-/// The example policy, calibrated between the network's scores for the two samples.
+/// Writes the example policy, calibrated on the neural network's scores for the two sample images.
 async fn calibrated(dir: &Path, server: &ModelServer) -> PathBuf {
     let example = docs("../actors/network/policy.toml");
     let score = async |image: &str| {
@@ -74,8 +74,8 @@ struct Lane {
 }
 
 impl Lane {
-    /// Scans a container. `meanwhile` runs after the last strip and before the end of the pass; `then` runs after that. Returns
-    /// the inspection, and whether the barrier opened.
+    /// Scans a container. `before_end` runs between the last strip and the end of the pass, and `after_end` afterwards.
+    /// Returns the inspection number, and whether the barrier opened.
     async fn pass(
         &mut self,
         cluster: &Cluster,
@@ -113,7 +113,7 @@ impl Lane {
     }
 }
 
-/// The inspections, rebuilt from the bytes of the decision log alone.
+/// Rebuilds the inspections from the raw decision log alone.
 async fn rebuilt(cluster: &Cluster, numbers: &[InspectionNo]) -> Vec<Inspection> {
     let mut leaves = Vec::new();
     for entry in 0..cluster.head().await.size {
@@ -185,7 +185,7 @@ async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_r
     server.signal(Signal::CONT);
     metric(&format!("{up} 1")).await;
     passes.push(lane.pass(&cluster, honest("MSKU1234565"), || (), async || ()).await);
-    // Stopped first, so that it cannot answer before it is killed.
+    // Suspend the server first, so that it cannot respond before it is killed.
     passes.push(lane.pass(&cluster, honest("CBHU6192031"), stall, kill).await);
     metric(&format!("{up} 0")).await;
     metric("outcome=\"ok\"} 2").await;

@@ -1,5 +1,5 @@
-//! The scanner gateway on a share of a real Samba server. rclone mounts it through FUSE, which needs no SMB client in the kernel.
-//! That mount caches listings, and never changes the time of a directory.
+//! Tests the scanner gateway on a real Samba share. rclone mounts the share through FUSE, so no kernel SMB client is
+//! needed. The mount caches listings and never updates a directory's mtime.
 
 use std::fs::{self, File};
 use std::os::unix::process::CommandExt as _;

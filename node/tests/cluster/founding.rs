@@ -1,4 +1,4 @@
-//! The documented ways to a cluster of three, and addresses that change afterwards.
+//! Tests the documented ways to bootstrap a three-node cluster, and later address changes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use crate::support::{Cluster, Finished, Node, announce, deadline, eventually, fr
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
 
-/// `portcullis cluster status` of the node at an address, for people.
+/// Runs `portcullis cluster status` against `address`, with table output.
 async fn status(address: SocketAddr) -> Finished {
     let endpoint = format!("http://{address}");
     portcullis(&["cluster", "status", "--endpoint", &endpoint, "-o", "table"], RUN).await
@@ -45,7 +45,7 @@ fn peers(addresses: &BTreeMap<u64, SocketAddr>) -> Vec<Peer> {
     addresses.iter().map(peer).collect()
 }
 
-/// Starts the nodes of an example as the example says, on other ports and in other folders.
+/// Starts the nodes of an example configuration, substituting free ports and data directories under `dir`.
 fn example(text: &str, place: &Path) -> (Vec<Child>, SocketAddr) {
     let addresses = ports(3);
     let mut text = text.replace("/var/lib/portcullis", place.to_str().unwrap());
@@ -112,7 +112,7 @@ async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_s
         let words = ["cluster", "init", "--members", &members, "--endpoint", &endpoint];
         portcullis(&[&words[..], &["--timeout", within]].concat(), RUN).await
     };
-    eventually("whoever is missing is named", async || {
+    eventually("the error names the missing node", async || {
         let refused = init("2s").await;
         let says = format!(
             "The cluster was not bootstrapped: node-3 does not answer at {}. Start node-3 and retry",
@@ -126,7 +126,7 @@ async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_s
     .await;
 
     start(&mut cluster, 3);
-    eventually("the cluster is founded", async || {
+    eventually("the cluster is bootstrapped", async || {
         let founded = init("10s").await;
         match founded.code {
             Some(0) => Ok(()),
@@ -151,7 +151,7 @@ async fn nodes_that_all_return_at_other_addresses_find_each_other() {
     let kept = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
     cluster.kill_all().await;
     let mut moved = ports(3);
-    // Where another node was before.
+    // Node 1 takes over the old address of node 2.
     moved.insert(1, cluster.nodes[&2].address);
     for (id, address) in &moved {
         let mut config = cluster.config(&format!("node-{id}"), *id, *address);
@@ -160,7 +160,7 @@ async fn nodes_that_all_return_at_other_addresses_find_each_other() {
     }
     cluster.ready().await;
     assert!(cluster.inspection(3, kept.inspection).await.inspection.is_some());
-    // The cluster has them there now.
+    // The membership now records the new addresses.
     healthy(moved[&3]).await;
 }
 
@@ -181,7 +181,7 @@ async fn a_node_that_was_founded_under_a_wrong_address_is_named_and_heals_when_i
         "the cluster expects node-3 at {}, but it listens on {}",
         wrong[&3], right[&3]
     );
-    eventually("the wrong address is named", async || {
+    eventually("the wrong address is reported", async || {
         let status = status(right[&1]).await;
         match status.stdout.contains(&says) {
             true => Ok(()),

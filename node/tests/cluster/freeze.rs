@@ -1,4 +1,4 @@
-//! A restored cluster tells nobody "released" until two officers have confirmed.
+//! A restored cluster reports no container as released until two officers confirm the recovery.
 
 use portcullis_config::policy_to_toml;
 use portcullis_domain::id::ClusterId;
@@ -36,7 +36,7 @@ async fn back_up(cluster: &Cluster) -> String {
     run(cluster, &line).await.good()["id"].as_str().unwrap().to_owned()
 }
 
-/// Replaces the node by a new cluster at the same address.
+/// Restores `backup` over the node's data and starts it as a new cluster at the same address.
 async fn restore(cluster: &mut Cluster, backup: &str) {
     cluster.kill_all().await;
     let (node, id) = (&cluster.nodes[&1], ClusterId(rand::random()));
@@ -91,7 +91,7 @@ async fn until_stage(cluster: &Cluster, container: &str, stage: &str) {
     .await;
 }
 
-/// Reads up to the next event of a kind, and checks that none before it releases anything.
+/// Returns the next event of type `kind`, asserting that no earlier event releases a container.
 async fn next_of_kind(events: &mut tonic::Streaming<pb::WatchResponse>, kind: &str) -> pb::Event {
     let next = async {
         loop {
@@ -203,7 +203,7 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
         .await;
     }
     until(&cluster, "cluster status", "/health", "healthy".into()).await;
-    // It would fail if the holds referred to missing notes.
+    // The backup would fail if the holds referred to missing notes.
     back_up(&cluster).await;
 }
 
@@ -228,5 +228,5 @@ async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation
     for officer in ["ana", "ben"] {
         confirm(&cluster, officer).await.good();
     }
-    assert!(controller.expect("the order after it", opens).await);
+    assert!(controller.expect("the order after the freeze", opens).await);
 }

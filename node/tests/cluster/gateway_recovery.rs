@@ -1,4 +1,4 @@
-//! Gateways and the console through the loss of a site with TLS, its restore, and its return.
+//! Tests the gateways and web console, over TLS, when the main site is lost, restored elsewhere, and later comes back.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -22,11 +22,11 @@ const SEIZED: &str = "CSQU3054383";
 const ON_BILL: &str = "CBHU6192031";
 const LISTED: &str = "MSKU0000006";
 const ORDINARY: &str = "ZLXU8782101";
-/// These are announced after the backup.
+/// The `LATE_*` containers are announced after the backup.
 const LATE_HELD: &str = "SIMU0000002";
 const LATE_ORDINARY: &str = "MSKU0000011";
 const LATE_GONE: &str = "MSKU0000027";
-/// The first of the three nodes at the main site, and the node at the recovery site.
+/// Node indices: the first of the main site's three nodes, and the recovery site's node.
 const MAIN: usize = 0;
 const RECOVERY: usize = 3;
 
@@ -59,7 +59,7 @@ impl Sites {
         sites
     }
 
-    /// A command line whose arguments have no spaces, and whose paths start with `./`.
+    /// Splits `line` at spaces, resolves `./` paths against the test directory, and adds the connection flags.
     fn arguments(&self, endpoints: &str, who: &str, line: &str) -> Vec<String> {
         let line = format!("{line} --identity ./{who}.pem --endpoint {endpoints}");
         let word = |word: &str| {
@@ -74,7 +74,7 @@ impl Sites {
         run(&Vec::from_iter(arguments.iter().map(String::as_str))).await
     }
 
-    /// Repeats a command until it succeeds with this in its output.
+    /// Retries a command until it succeeds and its output contains `part`.
     async fn shows(&self, node: usize, who: &str, line: &str, part: &str) -> Finished {
         eventually(line, async || match self.at(node, who, line).await {
             done if done.code == Some(0) && done.stdout.contains(part) => Ok(done),
@@ -128,7 +128,7 @@ impl Sites {
         self.shows(RECOVERY, BEN, "recovery show", "").await;
     }
 
-    /// Returns the id of its cluster.
+    /// Restarts the main site's nodes and returns their cluster ID.
     async fn main_site_returns(&mut self) -> String {
         for at in 0..3 {
             self.0.nodes[at] = self.0.node(at + 1, true);
@@ -140,7 +140,7 @@ impl Sites {
             .to_owned()
     }
 
-    /// Delivers a file, and waits until the gateway has taken it.
+    /// Writes a message to the inbox and waits until the gateway has consumed it.
     async fn deliver(&self, name: &str, kind: &str, body: &str) {
         let segments = body.matches('\'').count() + 2;
         let text =
@@ -167,7 +167,7 @@ impl Sites {
         self.deliver(container, "CUSCAR", &body).await;
     }
 
-    /// The codes that the terminal was sent for a container, in order.
+    /// Returns the status codes sent to the terminal for `container`, in order.
     fn codes(&self, container: &str) -> String {
         let entries = fs::read_dir(self.0.path("north-quay/outbox")).unwrap();
         let mut files = Vec::from_iter(entries.map(|entry| entry.unwrap().path()).filter(|path| path.is_file()));
@@ -312,7 +312,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
     sites.told(&[ORDINARY, LATE_ORDINARY], '4').await;
     assert_eq!(sites.log().matches("\"resubmitted\"").count(), 4, "{}", sites.log());
 
-    // The former cluster has this container released, and comes first in --endpoint.
+    // The former cluster, which comes first in --endpoint, still considers this container released.
     sites
         .ok(RECOVERY, BEN, &format!("hold place {ORDINARY} --reason tip"))
         .await;
@@ -333,7 +333,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         );
     }
 
-    // A restarted gateway refuses it too, even if nothing else responds.
+    // A restarted gateway also rejects the former cluster, even if no other cluster responds.
     gateway.kill().await.unwrap();
     let once = "edi run --partners ./partners.toml --once";
     let refused = sites.at(MAIN, GATEWAY, once).await;
@@ -341,7 +341,7 @@ async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_f
         refused.code == Some(6) && refused.stderr.contains(&refusal),
         "{refused:?}"
     );
-    // Not even the override releases what the other cluster had stopped.
+    // Even the `edi follow` override does not release containers that the restored cluster stopped.
     sites
         .ok(
             MAIN,
@@ -398,10 +398,10 @@ async fn a_gateway_that_was_down_until_after_the_confirmation_keeps_its_stops_an
         &[HELD, LATE_HELD],
     );
     sites.told(&[HELD, LATE_HELD], '7').await;
-    assert_eq!(sites.releases(&[HELD, LATE_HELD]), 2, "only those before the holds");
+    assert_eq!(sites.releases(&[HELD, LATE_HELD]), 2, "no release after the holds");
     assert!(sites.codes(ORDINARY).ends_with('4'));
 
-    // A hold that two officers lift is over for the gateway too. The scan that it ordered remains.
+    // Once two officers lift the hold, the gateway drops it too. The scan that the hold ordered is still pending.
     for officer in [ANA, BEN] {
         sites
             .ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))

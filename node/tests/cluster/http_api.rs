@@ -17,7 +17,7 @@ use crate::support::{Cluster, DEADLINE, announce, eventually, spare_lane};
 const MANUAL: &str = include_str!("../../../docs/integrating.md");
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
-/// The commands of the manual that call a node with curl, aimed at this one.
+/// Returns the manual's curl commands, rewritten to call `address`.
 fn documented(address: &str) -> Vec<String> {
     let blocks = MANUAL
         .split("```sh\n")
@@ -46,7 +46,7 @@ fn shell(directory: impl AsRef<Path>, line: &str) -> Command {
     command
 }
 
-/// The HTTP status and the JSON of a command that ends with a call of curl.
+/// Runs a shell command that ends in a curl call, and returns the HTTP status and JSON body.
 async fn call(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
     let line = format!("{line} -sS --max-time 60 --write-out '%{{http_code}}'");
     let output = shell(directory, &line).output().await.unwrap();
@@ -56,7 +56,7 @@ async fn call(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
     (status.parse().unwrap(), body)
 }
 
-/// The same, once the outcome is certain, as a client retries.
+/// Like `call`, but retries on 429 and 5xx responses, as a client would.
 async fn settled(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
     eventually(line, async || match call(&directory, line).await {
         (429 | 500.., body) => Err(body.to_string()),
@@ -65,7 +65,7 @@ async fn settled(directory: impl AsRef<Path>, line: &str) -> (u16, Value) {
     .await
 }
 
-/// A curl that follows events.
+/// A curl process that reads server-sent events.
 struct Stream(
     Lines<BufReader<ChildStdout>>,
     #[expect(dead_code, reason = "killed on drop")] Child,
@@ -78,12 +78,12 @@ impl Stream {
         Self(BufReader::new(child.stdout.take().unwrap()).lines(), child)
     }
 
-    /// The id and data of the next event of this name; the log's own events have none.
+    /// Returns the ID and data of the next event named `wanted`. Decision log events have an empty name.
     async fn next(&mut self, wanted: &str) -> (String, Value) {
         let (mut name, mut id) = (String::new(), String::new());
         let search = async {
             loop {
-                let line = self.0.next_line().await.unwrap().expect("the stream goes on");
+                let line = self.0.next_line().await.unwrap().expect("the stream is open");
                 match line.split_once(": ") {
                     Some(("event", value)) => value.clone_into(&mut name),
                     Some(("id", value)) => value.clone_into(&mut id),

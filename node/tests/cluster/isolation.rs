@@ -1,4 +1,5 @@
-//! Two terminals in one cluster with TLS: each sees the status of its own containers, and nothing else, on every route.
+//! Isolation between two terminals in one TLS cluster: every interface exposes only the status of a terminal's own
+//! containers.
 
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
@@ -27,7 +28,7 @@ async fn by(port: &Port, who: &str, command: &str) -> Finished {
     port.by(who, &Vec::from_iter(command.split(' '))).await
 }
 
-/// Waits until the output of a command contains a text.
+/// Retries a command until its output contains `text`.
 async fn shows(port: &Port, who: &str, command: &str, text: &str) -> String {
     eventually(text, async || {
         let seen = by(port, who, command).await;
@@ -96,7 +97,7 @@ async fn a_terminal_gets_only_the_status_of_its_own_containers_and_every_revoked
         let event = Pending::accept(&listener).await.answer(200).await;
         assert!(event["subject"] == HELD || event["subject"] == MOVED, "{event}");
         assert!(!tells_of_officer(&event.to_string()), "{event}");
-        // Both releases have ended for T1, although the moved container is still released.
+        // From T1's point of view both releases are revoked, although the moved container is still released at T2.
         assert!(
             event["data"]["mayLeave"] == false || event["superseded"] == true,
             "{event}"

@@ -1,4 +1,4 @@
-//! A worker with its own certificate and role runs the jobs of three nodes.
+//! A worker with its own certificate and role runs the background jobs of a three-node cluster.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -35,7 +35,7 @@ async fn post(port: &Port, path: &str, form: &str) {
     assert_eq!(response.split(' ').nth(1), Some("303"), "{response}");
 }
 
-/// The rest of the attribute value that begins with `start`.
+/// Returns the text between `start` and the closing quote of an HTML attribute.
 fn attribute<'a>(page: &'a str, start: &str) -> &'a str {
     page.split_once(start)
         .and_then(|(_, rest)| rest.split('"').next())
@@ -65,7 +65,7 @@ async fn scan_a_sample_site(port: &Port) {
         ana(port, &format!("scanner submit {scan} --scanner north")).await;
     }
     for number in &numbers {
-        eventually("the scan is judged", async || {
+        eventually("the scan is assessed", async || {
             let case = ana(port, &format!("inspection show {number}")).await;
             case["inspection"]["conclusion"]
                 .is_object()
@@ -102,7 +102,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     Box::pin(scan_a_sample_site(&port)).await;
     assert!(ana(&port, "scanner status").await.to_string().contains("north"));
 
-    // The first backup is due at once, and its disk is not mounted.
+    // The first backup is due immediately, but the backup disk is not mounted.
     eventually("the failed backup raises an alarm", async || {
         let alarms = ana(&port, "alarm ls").await.to_string();
         alarms.contains("backup:failed").then_some(()).ok_or(alarms)

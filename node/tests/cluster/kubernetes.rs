@@ -7,7 +7,7 @@ use crate::python_client::interpreter;
 use crate::support::PROGRAM;
 use crate::upgrade::release;
 
-/// Only loopback exists inside, and every process ends with the script.
+/// `unshare` flags: the script gets a loopback-only network, and all its processes die when it exits.
 const NAMESPACES: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
 
 #[tokio::test]
@@ -30,7 +30,7 @@ async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
         return;
     };
     let released = release("upgrading pods", "0.3.0/portcullis.xz").await;
-    // The pods have the shipped election timeouts, which other clusters on the same cores would exceed.
+    // The pods use the default election timeouts, which would expire if other test clusters shared the CPU.
     take_all_cluster_slots();
     let work = tempfile::tempdir().unwrap();
     let ended = Command::new("unshare")

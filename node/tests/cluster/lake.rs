@@ -1,4 +1,4 @@
-//! The SQL of the manual, over a demo's export, against its KPI report.
+//! Runs the manual's SQL queries on a demo's data lake export, and compares the results with the KPI report.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -46,7 +46,7 @@ async fn report(demo: &Demo) -> Value {
     succeeds(demo, "report kpi --since 2020-01-01 --until 2099-12-31").await
 }
 
-/// Adds what the demo's port does not do, under a policy that scans nothing.
+/// Adds kinds of cases that the demo does not generate, under a policy that scans nothing.
 async fn add_cases(demo: &Demo) {
     eventually("the demo has scanned containers", async || {
         let report = report(demo).await;
@@ -124,8 +124,8 @@ async fn agrees_with_the_report(engine: &str, module: &str) {
     let late = "inspection examine TEST0000001 --method full --found narcotics --goods Wanjiru --correct Wanjiru";
     succeeds(&demo, late).await;
 
-    // The port goes on working, so the report counts only if the log did not grow while it was made.
-    let report = eventually("the lake and a report are of the same log", async || {
+    // The demo is still running, so retry until the log does not grow between the export and the report.
+    let report = eventually("the export and the report cover the same entries", async || {
         let exported = run(&demo, &export).await.good();
         let report = report(&demo).await;
         let head = run(&demo, "log head").await.good();

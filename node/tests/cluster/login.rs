@@ -1,4 +1,4 @@
-//! People who have no certificate: links, an identity provider, sessions, and who has looked at what.
+//! Authentication without client certificates: login links, an identity provider, sessions and the access log.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use crate::support::{eventually, free_port, program};
 
 const SHOWS: &str = "events tail --from 0 --follow --timeout 3s";
 
-/// Logs in with a link, and returns the file of the session.
+/// Logs in with `link`, saves the session to `{file}.pem`, and returns the command's output.
 async fn log_in(port: &Port, link: &str, file: &str) -> Output {
     let to = port.path(&format!("{file}.pem"));
     let mut logging_in = program()
@@ -65,7 +65,7 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
         "{again:?}"
     );
 
-    // The session is as good as a certificate, and who has it stands in the log.
+    // A session authenticates like a certificate, and the access log records its owner.
     let announce = ["announce", "--equipment", "MSKU1234565", "--goods", "steel"];
     let announced = port.by("person-ana", &announce).await.good();
     let inspection = announced["announced"][0]["inspection"].to_string();
@@ -106,7 +106,7 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
     }
     let mut remark = String::new();
     let cut = remarks.read_line(&mut remark);
-    tokio::time::timeout(RUN, cut).await.expect("it is cut off").unwrap();
+    tokio::time::timeout(RUN, cut).await.expect("the stream is closed").unwrap();
     assert!(remark.contains("session has ended"), "{remark}");
     following.kill().await.unwrap();
 }
@@ -122,7 +122,7 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
     let said = log_in(&port, link.as_str().unwrap(), "ana").await;
     assert!(said.status.success(), "{said:?}");
     port.by("ana", &["access", "ls"]).await.good();
-    // Out again, and the file is gone.
+    // Logging out deletes the session file.
     let left = port.by("ana", &["logout"]).await;
     assert!(
         left.code == Some(0) && !Path::new(&port.path("ana.pem")).exists(),
@@ -148,7 +148,7 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
         .concat())
         .await
     };
-    eventually("the node knows that it is cut off", async || {
+    eventually("the node detects the loss of quorum", async || {
         let refused = ask(&["inspection", "ls"]).await;
         if refused.stderr.contains("cut off") {
             Ok(())
@@ -164,7 +164,7 @@ async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_i
     );
 }
 
-/// An identity provider on this machine, and a person who uses a browser.
+/// A local identity provider, with a scripted browser user.
 struct Provider {
     python: OsString,
     issuer: String,
@@ -183,7 +183,7 @@ impl Provider {
         let mut lines = BufReader::new(serving.stdout.take().unwrap()).lines();
         let ready = tokio::time::timeout(RUN, lines.next_line())
             .await
-            .expect("it starts")
+            .expect("the provider starts")
             .unwrap();
         assert_eq!(ready.as_deref(), Some("ready"));
         Self {
@@ -193,7 +193,7 @@ impl Provider {
         }
     }
 
-    /// What the person sees at the end.
+    /// Runs a scripted browser action and returns the last page that the user sees.
     async fn person(&self, what: &str, with: &[&str]) -> String {
         let seen = script(&self.python, what).args(with).arg(&self.issuer).output();
         let seen = tokio::time::timeout(RUN, seen).await.unwrap().unwrap();
@@ -215,7 +215,7 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
     let Some(python) = interpreter("oauth2_provider, jwcrypto").await else {
         return;
     };
-    // The provider has to know where browsers come back to, and the nodes where the provider is.
+    // The provider needs the nodes' redirect URIs, and the nodes need the provider's URL.
     let mut port = Port::prepare_with_short_timeouts().await;
     let back = |address: &String| format!("http://{address}/login/done");
     let provider = Provider::start(&python, &port.addresses.iter().map(back).collect::<Vec<_>>()).await;
@@ -254,7 +254,7 @@ async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_t
     let seen = provider.person("browse", &[&node]).await;
     assert!(seen.contains(">ana</a>") && seen.contains("Log out"), "{seen}");
 
-    // Another client of the provider, for command lines.
+    // The CLI uses a separate OAuth client.
     port.more = login("commands");
     for mut node in std::mem::take(&mut port.nodes) {
         node.kill().await.unwrap();

@@ -1,5 +1,5 @@
-//! Clusters of real node processes, asked over gRPC and through the command line.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Integration tests that drive clusters of real node processes through gRPC and the CLI.
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 #[path = "../support/mod.rs"]
 mod support;

@@ -1,4 +1,4 @@
-//! A manifest risk model, from learning to the case of a container: brought in, named by a policy, weighing, kept for good.
+//! The lifecycle of a manifest risk model: training, upload, activation by a policy, scoring and persistence.
 
 use std::path::Path;
 use std::time::Duration;
@@ -24,7 +24,7 @@ async fn typed(cluster: &Cluster, arguments: &[&str]) -> Finished {
     portcullis(&all, WITHIN).await
 }
 
-/// The first policy with narcotics weighed by a model, as a file.
+/// Writes a variant of the initial policy that scores narcotics with `model`, and returns its path.
 fn policy(folder: &Path, model: Digest) -> String {
     let mut policy = Policy::first();
     policy.name = "with a model".to_owned();
@@ -37,7 +37,7 @@ fn policy(folder: &Path, model: Digest) -> String {
     file.to_str().unwrap().to_owned()
 }
 
-/// The evidence of the manifest of a container that is announced now.
+/// Announces a container and returns the evidence derived from its manifest.
 async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -> pb::Evidence {
     let mut request = announce(request, equipment, "T1");
     let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
@@ -57,7 +57,7 @@ async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: models"]
 async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_forgets_it() {
-    // The lane has no device, so nothing but the manifest speaks.
+    // No device is attached to the lane, so the manifest is the only evidence.
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("narcotics.model");
@@ -81,8 +81,8 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
     let by_rules = Box::pin(weighed(&cluster, 2, "before", "MSKU1234565")).await;
     assert_eq!(by_rules.interpreter, "manifest-rules/2");
 
-    // First the model, then the policy that names it.
-    // A model beside the policy would be uploaded with it.
+    // A model must be added before a policy can reference it. The policy goes in a separate directory, because a model
+    // file next to it would be uploaded automatically.
     let elsewhere = tempfile::tempdir().unwrap();
     let with_model = policy(elsewhere.path(), digest);
     let early = typed(&cluster, &["policy", "activate", &with_model]).await;
@@ -99,7 +99,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
         (&learned["digest"], &"applied".into())
     );
     let again = typed(&cluster, &["risk", "add", file]).await.good();
-    assert!(again["entry"].is_null(), "it is there already: {again}");
+    assert!(again["entry"].is_null(), "the model already exists: {again}");
     typed(&cluster, &["policy", "activate", &with_model]).await.good();
 
     let by_model = Box::pin(weighed(&cluster, 3, "after", "CBHU6192031")).await;
@@ -120,7 +120,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
         weight.abs() % 1000
     );
     assert!(only.detail.contains(&stated), "{weight}: {}", only.detail);
-    // Bananas from Ecuador, where narcotics come from four times as often as from elsewhere.
+    // The goods are bananas from Ecuador, whose simulated narcotics rate is four times that of other origins.
     assert!(weight > 2_000, "{}", only.detail);
 
     cluster.kill_all().await;

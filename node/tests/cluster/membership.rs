@@ -1,5 +1,5 @@
-//! The members of a running cluster change: nodes join, are drained, replaced and removed, and nobody comes back under an id
-//! that is not his. Real processes, asked with the program's own commands.
+//! Membership changes through the CLI on real node processes: join, drain, replace and remove. A node ID can never be
+//! reused by another node.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::support::{Cluster, Finished, Node, announce, deadline, eventually, po
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
 
-/// `portcullis cluster ...` asked of one node.
+/// Runs `portcullis cluster ...` against `node`.
 async fn cluster_command(cluster: &Cluster, at: u64, words: &[&str]) -> Finished {
     let endpoint = cluster.endpoint(at);
     let mut arguments = vec!["cluster"];
@@ -45,7 +45,7 @@ fn carried(status: &pb::GetStatusResponse, node: u64) -> usize {
         .count()
 }
 
-/// The events of one kind, from the log.
+/// Returns all logged events of type `kind`.
 async fn events(cluster: &Cluster, at: u64, kind: &str) -> Vec<pb::Event> {
     let head = cluster.head().await;
     let mut events = cluster.events(at, 0, head.size).await;
@@ -77,7 +77,7 @@ async fn nodes_join_are_drained_and_leave_a_running_cluster_and_ids_stay_with_th
     a_leader_that_is_removed_hands_over_first(&mut cluster).await;
 
     let again = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
-    assert_eq!(again.inspection, kept.inspection, "nothing is lost on the way");
+    assert_eq!(again.inspection, kept.inspection, "no data is lost");
     cluster.head().await;
 }
 
@@ -90,9 +90,9 @@ async fn a_new_node_gets_a_fresh_id_and_a_vote(cluster: &mut Cluster) -> u64 {
     let last: Value = serde_json::from_str(&enrolled.last().unwrap().detail_json).unwrap();
     assert_eq!(last["node"], 4);
     let actor = enrolled.last().unwrap().actor.clone().unwrap().text;
-    assert!(actor.starts_with("folder-"), "who asked is in the log: {actor}");
+    assert!(actor.starts_with("folder-"), "the requester is logged: {actor}");
 
-    // It finds its id in its folder when it starts again.
+    // On restart, the node reads its ID from the data directory.
     cluster.node(fourth).stop().await;
     cluster.node(fourth).start();
     cluster.ready().await;
@@ -102,7 +102,7 @@ async fn a_new_node_gets_a_fresh_id_and_a_vote(cluster: &mut Cluster) -> u64 {
 async fn a_drained_node_carries_nothing_and_keeps_its_vote(cluster: &mut Cluster, node: u64) {
     let done = cluster_command(cluster, 1, &["drain", &node.to_string(), "--principal", "ana"]).await;
     assert_eq!(done.good()["drained"], true);
-    eventually("it gives its actors away", async || {
+    eventually("the drained node runs no actors", async || {
         let status = status(cluster, node).await;
         match carried(&status, node) {
             0 => Ok(()),
@@ -120,7 +120,7 @@ async fn a_drained_node_carries_nothing_and_keeps_its_vote(cluster: &mut Cluster
 }
 
 async fn leadership_goes_where_it_is_told(cluster: &Cluster, to: u64) {
-    // Any node passes the request on.
+    // Any node forwards the request to the leader.
     for to in [to, 1] {
         let moved = cluster_command(cluster, 2, &["transfer-leader", &to.to_string()]).await;
         assert_eq!(moved.good()["leader"], to);
@@ -158,7 +158,7 @@ async fn a_wiped_folder_does_not_come_back_under_its_id(cluster: &mut Cluster, n
     let said = cluster.node(3).said();
     assert!(said.contains("belongs to another data folder"), "{said}");
 
-    // With its own folder it is welcome.
+    // With its original data directory, the node can rejoin.
     std::fs::remove_dir_all(&data).unwrap();
     std::fs::rename(&aside, &data).unwrap();
     cluster.node(3).start();
@@ -182,7 +182,7 @@ async fn a_replaced_node_leaves_when_the_new_one_votes(cluster: &mut Cluster, ol
     assert!(!gone.ended().await, "a removed node stops itself");
     assert!(gone.said().contains("was removed from the cluster"), "{}", gone.said());
     assert_eq!(voters(&status(cluster, 5).await), [1, 2, 3, 5]);
-    // Neither it nor anybody else comes back under its id.
+    // The ID of a removed node is retired permanently.
     gone.start();
     assert!(!gone.ended().await);
     let removed = cluster_command(cluster, 5, &["drain", &old.to_string()]).await;
@@ -200,14 +200,14 @@ async fn a_leader_that_is_removed_hands_over_first(cluster: &mut Cluster) {
     assert!(!gone.ended().await, "a removed node stops itself");
     cluster.ready().await;
 
-    // Of three voters one is down: without another one nothing would go on.
+    // With one of three voters down, removing another would lose quorum.
     let [down, other]: [u64; 2] = {
         let leader = cluster.leader().await;
         let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
         others.try_into().unwrap()
     };
     cluster.node(down).kill().await;
-    eventually("the silence is noticed", async || {
+    eventually("the node failure is detected", async || {
         let done = cluster_command(cluster, other, &["remove", &other.to_string(), "--timeout", "2s"]).await;
         match done.stderr.contains("QUORUM_AT_RISK") {
             true => Ok(()),
@@ -228,7 +228,7 @@ async fn a_node_that_is_alone_and_starts_again_at_another_address_takes_others_i
     let config = cluster.config("node-1", 1, crate::support::free_port().unwrap());
     let address = config.node.listen.to_string();
     cluster.nodes.insert(1, Node::started(&config));
-    eventually("it is a member at its new address", async || {
+    eventually("the node is a member at its new address", async || {
         let mut client = cluster.status_of(1);
         let status = client.get_status(deadline(pb::GetStatusRequest {}, CALL)).await;
         let status = status.map_err(|why| why.to_string())?.into_inner();
@@ -239,7 +239,7 @@ async fn a_node_that_is_alone_and_starts_again_at_another_address_takes_others_i
     })
     .await;
 
-    // Who joins is told the address that the cluster knows, and is brought up from there.
+    // A joining node receives the address recorded in the membership, and catches up from that address.
     let second = cluster.join("second", 1).await;
     cluster.ready().await;
     let found = cluster.inspection(second, kept.inspection).await.inspection.unwrap();
@@ -257,7 +257,7 @@ async fn a_leader_that_starts_again_at_another_address_is_found_there() {
     let address = config.node.listen.to_string();
     cluster.nodes.insert(moving, Node::started(&config));
     let other = moving % 3 + 1;
-    eventually("it is a member at its new address", async || {
+    eventually("the node is a member at its new address", async || {
         let mut client = cluster.status_of(other);
         let status = client.get_status(deadline(pb::GetStatusRequest {}, CALL)).await;
         let status = status.map_err(|why| why.to_string())?.into_inner();
@@ -292,7 +292,7 @@ async fn nodes_that_wait_are_founded_as_one_cluster() {
         .map(|(id, node)| format!("{id}={}", node.address))
         .collect();
     let swapped = members.join(",").replace("1=", "3=");
-    let refused = eventually("the node answers", async || {
+    let refused = eventually("the node responds", async || {
         let done = cluster_command(&cluster, 1, &["init", "--members", &swapped]).await;
         match done.code {
             Some(3) => Err(format!("{done:?}")),

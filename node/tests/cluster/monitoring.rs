@@ -1,5 +1,5 @@
-//! A real Prometheus watches a cluster with the rules and dashboards of `deploy`: every panel has data, and alerts fire and resolve by real
-//! faults.
+//! Runs a real Prometheus with the rules and dashboards in `deploy`. Every panel must have data, and injected faults
+//! must make alerts fire and resolve.
 
 mod gateways;
 
@@ -24,7 +24,7 @@ fn deploy(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
 }
 
-/// Reads a page, as any client of HTTP does.
+/// Sends a plain HTTP GET and returns the status and body.
 pub(crate) async fn get(address: &str, path: &str) -> Result<(u16, String), String> {
     let ask = async {
         let mut stream = TcpStream::connect(address).await?;
@@ -43,7 +43,7 @@ pub(crate) async fn get(address: &str, path: &str) -> Result<(u16, String), Stri
     status.zip(body).ok_or(answer)
 }
 
-/// What a node says about one of its services.
+/// Returns the gRPC health status of `service` on a node.
 async fn health(address: &str, service: &str) -> ServingStatus {
     let channel = Endpoint::from_shared(format!("http://{address}"))
         .unwrap()
@@ -55,7 +55,7 @@ async fn health(address: &str, service: &str) -> ServingStatus {
     answer.status()
 }
 
-/// Prometheus with our rules, which do not wait and are looked at every second.
+/// A Prometheus process that evaluates the shipped alert rules every second, with their `for:` delays set to zero.
 struct Prometheus {
     address: String,
     _folder: tempfile::TempDir,
@@ -63,7 +63,7 @@ struct Prometheus {
 }
 
 impl Prometheus {
-    /// `None`, with a message, where it is not installed.
+    /// Starts scraping the given targets. Reports a skip and returns `None` if Prometheus is not installed.
     async fn watch(nodes: &[String], scanner_gateways: &[String], edi_gateways: &[String]) -> Option<Self> {
         if Command::new("prometheus").arg("--version").output().await.is_err() {
             Missing::Program("prometheus").skip("not installed");
@@ -107,7 +107,7 @@ impl Prometheus {
     async fn query(&self, expression: &str) -> Result<Vec<Value>, String> {
         let coded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
         let (_, body) = get(&self.address, &format!("/api/v1/query?query={coded}")).await?;
-        // The body comes in one chunk, between its length and an empty one.
+        // Strip the chunked-encoding framing. The JSON arrives as a single chunk.
         let json = &body[body.find('{').ok_or("no answer")?..=body.rfind('}').ok_or("no answer")?];
         let answer: Value = serde_json::from_str(json).map_err(|error| format!("{error}: {body}"))?;
         match answer["status"] == "success" {
@@ -149,7 +149,7 @@ impl Prometheus {
     }
 }
 
-/// Every expression of the panels of a dashboard.
+/// Returns the PromQL expressions of all panels in a dashboard.
 fn panels(file: &str) -> Vec<String> {
     let board: Value = serde_json::from_slice(&std::fs::read(deploy(file)).unwrap()).unwrap();
     let panels = board["panels"].as_array().unwrap().iter();
@@ -159,7 +159,7 @@ fn panels(file: &str) -> Vec<String> {
         .collect()
 }
 
-/// Ends processes of nodes as a crash would. The demo starts them again.
+/// Sends SIGKILL to the given nodes. The demo restarts them.
 pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
     let processes = std::fs::read_dir("/proc")
         .unwrap()
@@ -189,13 +189,14 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
         prometheus.print_panels(file).await;
     }
 
-    // A container that is not free to leave goes through a gate; somebody sees to it.
+    // A held container leaves through a gate, and an officer acknowledges the alarm.
     let endpoint = &demo.endpoints[0];
     let ask = async |words: &str| {
         let words: Vec<&str> = words.split(' ').chain(["--endpoint", endpoint]).collect();
         portcullis(&words, Duration::from_secs(20)).await
     };
-    // The first hold comes after a number of containers, so the deadline is for progress and the limit is a count.
+    // The time to the first hold depends on machine speed, so time out only on lack of progress, and cap the number of
+    // log entries instead.
     let mut entries = 0;
     let held = loop {
         let list = eventually("the log grows", async || {
@@ -217,7 +218,7 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
         .good();
     prometheus.until("ContainerLeft", false).await;
 
-    // It is brought back, and an officer releases alone what takes two.
+    // The container is brought back, and one officer releases it, overriding four-eyes approval.
     let policies = ask("policy ls -o json").await.good();
     let digest = policies["policies"][0]["sha256"].as_str().unwrap();
     let file = dir.path().join("two.toml");
@@ -267,7 +268,8 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     demo.interrupt().await;
 }
 
-/// A collector that writes down what it gets, with its URLs for gRPC and HTTP.
+/// Starts an OTLP collector that logs everything it receives. Returns the process, its gRPC and HTTP URLs, the log path
+/// and the temporary directory.
 pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile::TempDir)> {
     let python = crate::python_client::interpreter("rotel").await?;
     let module = Command::new(python)
@@ -303,7 +305,7 @@ pub(crate) async fn collector() -> Option<(Child, [String; 2], PathBuf, tempfile
     ))
 }
 
-/// The steps of a trace that a collector has told of: name and node of each.
+/// Parses the collector's log and returns (name, node) for each span of `trace`.
 fn steps(told: &str, trace: &str) -> Vec<(String, String)> {
     let (mut node, mut of) = ("", "");
     let mut steps = Vec::new();
@@ -334,7 +336,7 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
         let words = [words, &["-o", "json", "--endpoint", &demo.endpoints[0]]].concat();
         portcullis(&words, Duration::from_secs(20)).await.good()
     };
-    eventually("a trace has steps of three nodes", async || {
+    eventually("a trace has spans from three nodes", async || {
         let held = ask(&["inspection", "ls", "--stage", "held"]).await;
         let told = std::fs::read_to_string(&told).unwrap();
         let mut seen = Vec::new();
@@ -363,7 +365,7 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
     })
     .await;
 
-    // What a stranger needs to help, from all nodes.
+    // The debug bundle collects diagnostics from all nodes.
     let bundle = dir.path().join("bundle.tar.gz");
     let made = ask(&["debug", "bundle", "--to", bundle.to_str().unwrap()]).await;
     assert_eq!(made["nodes"], serde_json::json!([1, 2, 3]));
@@ -375,7 +377,7 @@ async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
     assert!(read("node-2/figures.txt").contains("portcullis_raft_has_leader 1"));
     assert!(read("node-1/configuration.toml").contains("data_dir"));
 
-    // The node's own machine, while it runs.
+    // `doctor` also works on the host of a running node.
     let config = dir.path().join("node-1/node.toml");
     let found = ask(&["doctor", "--config", config.to_str().unwrap()]).await;
     let found = found["findings"].as_array().unwrap();

@@ -1,4 +1,4 @@
-//! What an operator asks of running nodes, and reads when too few of them are left.
+//! Operator tasks on running nodes: reloading the configuration, and diagnosing a loss of quorum.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -22,7 +22,7 @@ async fn a_node_reads_its_lanes_again_at_sighup_and_says_when_too_few_nodes_are_
     let endpoint = cluster.endpoint(1);
     let run =
         async |words: &[&str]| portcullis(&[words, &["--endpoint", &endpoint, "--timeout", "2s"]].concat(), RUN).await;
-    eventually("the new lane is there", async || {
+    eventually("the new lane is listed", async || {
         let lanes = run(&["lane", "ls", "-o", "json"]).await;
         match lanes.stdout.contains("north") {
             true => Ok(()),
@@ -35,7 +35,7 @@ async fn a_node_reads_its_lanes_again_at_sighup_and_says_when_too_few_nodes_are_
         cluster.nodes.get_mut(&id).unwrap().kill().await;
     }
     const SAYS: &str = "No majority: 1 of 3 nodes answers";
-    eventually("the last node says that there is no majority", async || {
+    eventually("the last node reports the loss of quorum", async || {
         let status = run(&["cluster", "status", "-o", "table"]).await;
         let down = status.stdout.matches("DOWN").count();
         match status.stdout.contains(SAYS) && down == 2 && status.code == Some(10) {

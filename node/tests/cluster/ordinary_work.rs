@@ -1,11 +1,11 @@
-//! Work on many containers in one step: changed calls, standing permits, withdrawals, and the retirement of a gateway.
+//! Bulk operations: changes to vessel calls, standing permits, withdrawals, and retiring a gateway.
 
 use crate::week::harness::{OFFICER, RELEASED, T1, T2, WAITS, Week};
 use crate::week::messages::{Cargo, Vessel};
 
 const COLLEAGUE: &str = "person-cora";
 const OPERATOR: &str = "person-otto";
-/// These three share a bill.
+/// `EXAMINED`, `SIBLING` and `MISSING` share a bill of lading.
 const EXAMINED: &str = "ORDU000001";
 const SIBLING: &str = "ORDU000002";
 const MISSING: &str = "ORDU000003";
@@ -88,7 +88,7 @@ async fn a_discharge_shows_what_is_short_and_over(week: &Week) {
     );
 }
 
-/// Two officers withdraw a cause that stops so many containers.
+/// Has two officers withdraw `cause`, asserting that it affects the given number of containers.
 async fn withdraw(week: &Week, cause: &str, containers: u32) {
     let command = format!("selection withdraw {cause} --reason mistake");
     let first = week.good(OFFICER, &command).await;

@@ -1,4 +1,4 @@
-//! Export to a collector that is named, and authenticated to, by the standard variables.
+//! OTLP export, with the endpoint and credentials taken from the standard `OTEL_*` variables.
 
 use std::sync::{Arc, Mutex};
 
@@ -16,7 +16,8 @@ use tonic::{Request, Response, Status};
 use crate::monitoring::get;
 use crate::support::{eventually, free_port, program};
 
-/// Refuses the first batch of lines for good, rejects 1,000 of the second, and takes the rest.
+/// A mock collector. Fails the first log batch with a non-retryable error, rejects 1,000 records of the second, and
+/// accepts the rest.
 #[derive(Clone, Default)]
 struct Collector {
     lines: Arc<Mutex<Vec<String>>>,
@@ -41,7 +42,7 @@ impl LogsService for Collector {
         let mut batches = self.lines.lock().unwrap();
         batches.push(format!("{:?}", request.get_ref()));
         let partial_success = match batches.len() {
-            1 => return Err(Status::resource_exhausted("without RetryInfo, so for good")),
+            1 => return Err(Status::resource_exhausted("not retryable without RetryInfo")),
             2 => Some(ExportLogsPartialSuccess {
                 rejected_log_records: 1_000,
                 error_message: "too old".to_owned(),

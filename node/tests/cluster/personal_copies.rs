@@ -1,4 +1,4 @@
-//! Personal data while stores are deleted and nodes join, leave and die (P21).
+//! Durability of personal data (invariant P21) while stores are deleted and nodes join, leave and crash.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -50,7 +50,7 @@ async fn examine(cluster: &Cluster) -> Vec<Vec<u8>> {
     at(cluster, 1, &activate).await.good();
     let announce = format!("announce --equipment {CONTAINER} --goods flour --terminal T1");
     at(cluster, 1, &announce).await.good();
-    eventually("it is released on its documents", async || {
+    eventually("the container is released on its documents", async || {
         let released = at(cluster, 1, "inspection ls --stage released").await.stdout;
         released.contains(CONTAINER).then_some(()).ok_or(released)
     })
@@ -98,7 +98,8 @@ async fn a_dead_node_with_the_only_copy_is_not_removed_and_backups_and_imports_a
     };
     assert_eq!(back_up(&cluster, 1).await.good()["personal_records_missing"], 0);
     let joined = [cluster.join("second", 1).await, cluster.join("third", 1).await];
-    // The third node votes before the joint consensus ends, in which nothing is decided without node 1.
+    // The third node is listed as a voter before joint consensus ends. Until then nothing commits without node 1, so
+    // wait before killing it.
     at(&cluster, 1, "cluster wait").await.good();
     cluster.kill_all().await;
     for node in joined {

@@ -1,4 +1,4 @@
-//! A policy for a running cluster: brought in through any node, in force for what is concluded afterwards, kept for good.
+//! Policy activation on a running cluster: it works through any node, applies to later conclusions, and is durable.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ fn client(cluster: &Cluster, node: u64) -> PolicyServiceClient<Channel> {
     PolicyServiceClient::new(cluster.nodes[&node].channel.clone())
 }
 
-/// A policy under which everything is at least reviewed, because of any score at all.
+/// Returns a policy whose thresholds are so low that every container needs at least a review.
 fn strict() -> Policy {
     let mut policy = Policy::first();
     policy.name = "strict".to_owned();
@@ -46,7 +46,7 @@ async fn activate(
         let request = deadline(request.clone(), CALL);
         PolicyServiceClient::new(channel).activate_policy(request).await
     };
-    cluster.ask("the policy is answered", ask).await
+    cluster.ask("the activation gets a response", ask).await
 }
 
 async fn listed(cluster: &Cluster, node: u64) -> Vec<pb::PolicyRecord> {
@@ -66,11 +66,11 @@ async fn got(cluster: &Cluster, node: u64, sha256: &[u8]) -> Result<pb::GetPolic
         };
         client(cluster, node).get_policy(deadline(request, CALL)).await
     };
-    cluster.ask("the policy is given", ask).await
+    cluster.ask("the policy is returned", ask).await
 }
 
 fn judged_by(case: &pb::Inspection) -> (&[u8], pb::Tier) {
-    let conclusion = case.conclusion.as_ref().expect("it is concluded");
+    let conclusion = case.conclusion.as_ref().expect("the case is concluded");
     (&conclusion.policy_sha256, conclusion.tier())
 }
 
@@ -90,7 +90,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     let before = concluded(&cluster, &plan.visits()[0], 1).await;
     assert_eq!(judged_by(&before).0, first.digest().0);
 
-    // Through any node, once, whoever repeats it.
+    // Activation works through a follower, and a retry on any node is idempotent.
     let follower = cluster.follower().await;
     let asked = request("strict-1", &strict);
     let answer = client(&cluster, follower)
@@ -98,7 +98,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
         .await;
     let answer = answer.unwrap().into_inner();
     assert_eq!(answer.sha256.as_ref(), strict.digest().0);
-    let entry = answer.applied.unwrap().entry.expect("it is in the log");
+    let entry = answer.applied.unwrap().entry.expect("the activation is logged");
     for node in cluster.ids() {
         let again = client(&cluster, node)
             .activate_policy(deadline(asked.clone(), CALL))
@@ -106,7 +106,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
         assert_eq!(again.unwrap().into_inner().encode_to_vec(), answer.encode_to_vec());
     }
     let once_more = activate(&cluster, &request("strict-2", &strict)).await.unwrap();
-    assert_eq!(once_more.applied.unwrap().entry, None, "it is active already");
+    assert_eq!(once_more.applied.unwrap().entry, None, "the policy is already active");
     let event = cluster.events(follower, entry, entry + 1).await.remove(0);
     assert_eq!(event.kind, "policy_adopted");
     assert_eq!(event.actor.unwrap().text, "gate-clerk via tos-1");
@@ -118,7 +118,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
         -900_000
     );
 
-    // What is concluded from now on; what was concluded stays.
+    // The new policy applies to later conclusions. Earlier conclusions do not change.
     let after = concluded(&cluster, &plan.visits()[1], 2).await;
     assert_eq!(judged_by(&after).0, strict.digest().0);
     assert_ne!(judged_by(&after).1, pb::Tier::Release);
@@ -126,7 +126,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     assert_eq!(judged_by(&still), judged_by(&before));
     assert_eq!(
         still.explanation, before.explanation,
-        "it is explained by its own policy"
+        "the explanation uses the original policy"
     );
 
     cluster.kill_all().await;
@@ -153,7 +153,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     let active = got(&cluster, 3, &[]).await.unwrap();
     assert_eq!(decode_policy(active.policy.unwrap()), Ok(strict));
 
-    // What the former one would say of both containers, before anybody goes back to it.
+    // Dry-run the previous policy on both containers before rolling back.
     let ask = async |_| {
         let request = pb::TryPolicyRequest {
             policy: Some(encode_policy(&first)),
@@ -168,7 +168,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
     assert_eq!(released.unwrap().tried(), judged_by(&before).1);
     assert!(!released.unwrap().because.is_empty());
 
-    // Back to the former one.
+    // Roll back to the previous policy.
     activate(&cluster, &request("back", &first)).await.unwrap();
     let names: Vec<_> = listed(&cluster, 1)
         .await
@@ -224,9 +224,9 @@ async fn a_policy_that_cannot_be_is_refused_with_its_field_and_changes_nothing()
     };
     let refused = activate(&cluster, &nothing).await.unwrap_err();
     assert_eq!(Refused::of(&refused), invalid("policy"));
-    assert_eq!(cluster.head().await.size, before.size, "nothing is half done");
+    assert_eq!(cluster.head().await.size, before.size, "the log is unchanged");
     let [only] = &listed(&cluster, 1).await[..] else {
-        panic!("no other policy came")
+        panic!("expected exactly one policy")
     };
     assert!(only.active);
 

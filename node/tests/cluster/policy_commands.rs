@@ -1,4 +1,4 @@
-//! `portcullis policy` beside a running cluster, as an officer types it.
+//! Tests the `portcullis policy` commands against a running cluster.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::support::{Cluster, Finished, full_lane, portcullis};
 
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// Runs `portcullis policy` beside a cluster.
+/// Runs `portcullis policy` against node 1.
 async fn policy(cluster: &Cluster, arguments: &[&str]) -> Finished {
     let endpoint = cluster.endpoint(1);
     let mut all = vec!["policy", "--endpoint", &endpoint, "--timeout", "30s"];
@@ -55,7 +55,7 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
     assert_eq!(
         policy(&cluster, &activate).await.good(),
         done,
-        "the same request id has the same answer"
+        "a retry returns the same response"
     );
 
     let listed = policy(&cluster, &["ls"]).await.good();
@@ -73,7 +73,7 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
         "{table}"
     );
 
-    // By file, by digest, and by the beginning of one.
+    // A policy can be referenced by file, digest or digest prefix.
     let from_file = policy(&cluster, &["show", &calm]).await.good();
     let from_cluster = policy(&cluster, &["show", &digest[..8]]).await.good();
     assert_eq!(from_cluster["policy"], from_file["policy"]);
@@ -100,7 +100,7 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
     let text = std::fs::read_to_string(&to).unwrap();
     assert_eq!(policy_from_toml(&text).unwrap(), Policy::first());
 
-    // A former one is taken back by its digest.
+    // Reactivate the previous policy by its digest.
     let back = policy(&cluster, &["activate", &first, "--reason", "too many reviews"])
         .await
         .good();

@@ -16,7 +16,7 @@ const SYSTEM: &str = "system-tos-1";
 /// An officer and privacy officer.
 const BEN: &str = "person-ben";
 
-/// The file of a declaration with this importer.
+/// Writes a declaration with the given importer and returns its path.
 fn declaration(port: &Port, container: &str, importer: &str) -> String {
     let party = format!("<Importer>{importer}</Importer><ExportCountry>");
     let text = DECLARATION
@@ -31,7 +31,7 @@ async fn announce(port: &Port, file: &str) -> Value {
     port.by(SYSTEM, &["announce", "--declaration", file]).await.good()["announced"][0].clone()
 }
 
-/// The importer's entries of an inspection: each name, or else its state.
+/// Returns the name of each importer entry, or the entry's state if the name is not stored.
 fn importer(parties: &Value) -> Vec<&str> {
     let importers = parties["parties"]
         .as_array()
@@ -47,14 +47,15 @@ fn importer(parties: &Value) -> Vec<&str> {
         .collect()
 }
 
-/// The files that hold a text in any case. Archives are decompressed.
+/// Returns the files under `path` that contain `text` verbatim, in lower or upper case, or hex-encoded. Decompresses
+/// gzip files.
 fn files_with(path: &Path, text: &str) -> Vec<PathBuf> {
     if let Ok(entries) = std::fs::read_dir(path) {
         return entries
             .flat_map(|entry| files_with(&entry.unwrap().path(), text))
             .collect();
     }
-    // A running node may have just replaced it.
+    // Ignore read errors: a running node may have just replaced the file.
     let mut bytes = std::fs::read(path).unwrap_or_default();
     if bytes.starts_with(&[0x1f, 0x8b, 8]) {
         let mut unpacked = Vec::new();
@@ -231,12 +232,12 @@ async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_pro
         rest["unconfirmed_nodes"].as_array().unwrap().contains(&json!(3)),
         "{rest}"
     );
-    // Node 3 has to fetch this one.
+    // Node 3 is down, so it must fetch this record after it restarts.
     announce(&port, &declaration(&port, "MSCU6639870", "<Name>Latecomer Ltd</Name>")).await;
 
     port.nodes[2] = port.node(3, true);
     eventually(
-        "every node confirms the erasure, and node 3 refills itself",
+        "every node confirms the erasure, and node 3 catches up",
         async || {
             let again = erase(&port).await;
             let done = again["unconfirmed_nodes"] == json!([])
@@ -312,6 +313,6 @@ async fn a_restored_cluster_has_the_names_and_they_expire(port: &Port, backup: &
         .await
         .good();
     shows("TEMU3412100", ["erased", "erased"]).await;
-    // Its inspection is still open.
+    // This container's inspection is still open, so its parties are retained.
     shows("MSKU1234565", [NUMBER, NAME]).await;
 }

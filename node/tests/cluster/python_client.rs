@@ -1,4 +1,4 @@
-//! Clients and devices of another language, made from nothing but the server's own descriptors.
+//! Tests the example Python client and device, which rely only on gRPC server reflection.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -100,7 +100,7 @@ async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_
 
     let said = device.end().await;
     let attached: Vec<&str> = said.iter().filter_map(|line| line["attached"].as_str()).collect();
-    assert_eq!(attached, [&first, &second], "it goes where the lane runs");
+    assert_eq!(attached, [&first, &second], "the device follows its lane");
     let order = said.last().unwrap();
     assert_eq!(
         (&order["inspection"], &order["samples"]),
@@ -108,15 +108,15 @@ async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_
     );
 
     let case = cluster.inspection(1, inspection).await.inspection.unwrap();
-    let tier = case.conclusion.as_ref().expect("it is concluded").tier();
+    let tier = case.conclusion.as_ref().expect("the case is concluded").tier();
     assert_eq!(order["barrier"] == "open", tier == pb::Tier::Release);
     let mut evidence = case.evidence.iter();
     let radiation = evidence.find(|evidence| evidence.modality() == pb::Modality::Radiation);
-    let findings = &radiation.expect("the pass is evidence").findings;
-    assert!(findings.is_empty(), "nothing was odd about the readings: {findings:?}");
+    let findings = &radiation.expect("radiation evidence exists").findings;
+    assert!(findings.is_empty(), "unexpected findings: {findings:?}");
 }
 
-/// Python with these modules; without one the test is skipped, and says so.
+/// Returns a Python interpreter that can import `modules`. Otherwise reports a skip and returns `None`.
 pub(super) async fn interpreter(modules: &str) -> Option<OsString> {
     let python = std::env::var_os("PORTCULLIS_TEST_PYTHON").unwrap_or_else(|| "python3".into());
     let imports = Command::new(&python)
@@ -132,7 +132,7 @@ pub(super) async fn interpreter(modules: &str) -> Option<OsString> {
     None
 }
 
-/// A script of `docs` that runs.
+/// A running Python script from `docs`.
 pub(super) struct Script(Child);
 
 impl Script {
@@ -148,7 +148,6 @@ impl Script {
         Self(child.unwrap())
     }
 
-    /// Gives it lines on its standard input.
     pub(super) async fn hear(&mut self, lines: &str) {
         self.0
             .stdin
@@ -159,7 +158,7 @@ impl Script {
             .unwrap();
     }
 
-    /// Ends its input, waits for its good end, and gives the objects that it printed.
+    /// Closes stdin, waits for a successful exit, and returns the JSON lines that the script printed.
     pub(super) async fn end(self) -> Vec<Value> {
         let output = timeout(Duration::from_secs(60), self.0.wait_with_output())
             .await

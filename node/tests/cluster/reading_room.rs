@@ -1,4 +1,4 @@
-//! Image analysts at work: scans from a gateway, on three nodes with TLS.
+//! Image review of gateway scans by analysts, on three nodes with TLS.
 
 use std::fs;
 
@@ -46,7 +46,7 @@ async fn activate(port: &Port, second_read_ppm: u32, timeout_s: u32) {
         .good();
 }
 
-/// Repeats a command until it succeeds with such an output.
+/// Retries a command until it succeeds and its JSON output satisfies `predicate`.
 async fn when(port: &Port, who: &str, line: &str, holds: impl Fn(&Value) -> bool) -> Value {
     eventually(line, async || {
         let done = by(port, who, line).await;
@@ -60,7 +60,7 @@ async fn current(port: &Port, who: &str) -> Value {
     when(port, who, "images next", |shown| shown["work"]["tasks"][0].is_object()).await["work"]["tasks"][0].take()
 }
 
-/// Reads so many images, and retries each verdict once.
+/// Submits verdicts for `count` images, sending each twice to check idempotency.
 async fn read(port: &Port, who: &str, count: usize, suspected: &[&String]) {
     for _ in 0..count {
         let task = current(port, who).await;
@@ -168,7 +168,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         ordinary.extend(case["release_gate"][1].is_null().then_some(number));
     }
     let [honest, disputed, loaded, ..] = ordinary[..] else {
-        panic!("only {ordinary:?} wait for nothing but an analyst")
+        panic!("too few containers are blocked only by image review: {ordinary:?}")
     };
     assert!(!by(&port, SENIOR, "queue").await.stdout.contains(honest));
 
@@ -203,7 +203,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
         }
     }
 
-    // The second analyst keeps duty and image when the leader dies.
+    // The second analyst stays on duty, with the same image, across a leader failure.
     by(&port, JON, "images start").await.good();
     let before = current(&port, JON).await;
     let leader = by(&port, AUDITOR, "cluster status").await.json()["leader"]
@@ -219,7 +219,7 @@ async fn two_analysts_read_real_scans_blind_through_a_failover_and_a_senior_arbi
     .await;
     assert!(by(&port, SENIOR, "queue").await.stdout.contains(loaded));
 
-    // A terminal cannot tell a suspicion from a wait.
+    // A terminal cannot distinguish a suspicious container from one that is still waiting.
     assert_no_verdict_is_told(&port, TERMINAL, loaded).await;
     let mut public = Vec::new();
     for number in [disputed, loaded] {
@@ -360,7 +360,7 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
         call(&port, who, "ReadingRoomService/ListReferenceImages", request).await
     };
 
-    // The image is of another terminal.
+    // The image belongs to another terminal.
     assert_eq!(by(&port, IDA, "images start").await.good()["work"]["tasks"], json!([]));
     assert!(by(&port, IDA, &verdict("clear")).await.stderr.contains("another place"));
     assert_eq!(file(true).await["code"], "permission_denied");
@@ -406,7 +406,7 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
         figure(report, "analyst_volume", "all analysts", "timeouts") == 1
     })
     .await;
-    // Nobody else has the image yet, so the work on it is not lost.
+    // The image has not been reallocated yet, so the late verdict is still accepted.
     by(&port, JON, &verdict("clear")).await.good();
     case_when(&port, CONTAINER, |case| case["may_leave"] == true).await;
 
@@ -419,7 +419,7 @@ async fn an_analyst_sees_only_allocated_images_and_loses_them_by_timeout_or_with
     assert_eq!(earlier["relation"], "RELATION_SAME_CONTAINER");
     assert_eq!(earlier["inspection"]["evidence"][0]["pass"], case["scans"][0]["pass"]);
 
-    // A suspicion follows its scan to the right container, with its comment.
+    // When a scan is reassigned to another container, its verdict and comment move with it.
     activate(&port, 0, 600).await;
     by(&port, JON, "images start").await.good();
     read(&port, JON, 1, &[&CONTAINER.to_owned()]).await;

@@ -1,4 +1,4 @@
-//! What the devices measured is on two nodes, outlives each of them, and is given back as it was signed.
+//! Raw readings are replicated to two nodes, survive the loss of either, and are returned exactly as signed.
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,7 +23,7 @@ fn visits(count: u32) -> Vec<Visit> {
         .to_vec()
 }
 
-/// What a node gives for a target, from its own disk alone if `here`.
+/// Fetches readings from `node`. With `local_only`, the node reads only its own disk.
 async fn get(cluster: &Cluster, node: u64, target: Target, here: bool) -> Result<Vec<pb::SignedReading>, Status> {
     let request = pb::GetReadingRequest {
         target: Some(target),
@@ -40,7 +40,7 @@ async fn get(cluster: &Cluster, node: u64, target: Target, here: bool) -> Result
     Ok(readings)
 }
 
-/// The digests of what was measured for an inspection.
+/// Returns the digests of an inspection's raw readings.
 fn digests(inspection: &pb::Inspection) -> Vec<Digest> {
     let measured = inspection
         .evidence
@@ -51,7 +51,7 @@ fn digests(inspection: &pb::Inspection) -> Vec<Digest> {
         .collect()
 }
 
-/// The nodes that have readings on their own disks, every byte of them.
+/// Returns the nodes that store an intact local copy of the readings.
 async fn holders(cluster: &Cluster, digest: Digest) -> Vec<u64> {
     let mut holders = Vec::new();
     for node in cluster.ids() {
@@ -67,7 +67,7 @@ async fn holders(cluster: &Cluster, digest: Digest) -> Vec<u64> {
     holders
 }
 
-/// Waits until all of these are on two nodes at least.
+/// Waits until each digest is stored on at least two nodes.
 async fn doubled(cluster: &Cluster, digests: &[Digest]) {
     eventually("all readings are on two nodes", async || {
         for digest in digests {
@@ -105,14 +105,14 @@ async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_
         for digest in &digests {
             assert!(
                 holders(&cluster, *digest).await.len() >= 2,
-                "at once, not some time later"
+                "readings are replicated before the conclusion"
             );
         }
         all.extend(digests);
         inspections.push(inspection);
     }
 
-    // A node dies for good, another joins and takes its place; then another one of the first.
+    // Permanently lose two of the original nodes, one at a time, and replace each.
     for lost in [3, 2] {
         cluster.node(lost).kill().await;
         cluster.nodes.remove(&lost);
@@ -124,7 +124,7 @@ async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_
         assert!(cluster.ids().contains(&new));
     }
 
-    // One that is asked to leave leaves nothing behind that nobody else has.
+    // Removing a live node must not lose readings either.
     let done = run(&cluster, 4, &["cluster", "remove", "1"]).await.good();
     assert_eq!(
         (&done["left"], &done["readings"]["lost"]),
@@ -206,7 +206,7 @@ async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
     let visits = visits(2);
     let inspection = concluded(&cluster, &visits[0], 1).await;
     let digests = digests(&inspection);
-    eventually("the status counts them", async || {
+    eventually("the status counts the unreplicated readings", async || {
         let status = run(&cluster, 1, &["cluster", "status"]).await.good();
         match status["readings"]["alone"].as_u64() {
             Some(alone) if alone == digests.len() as u64 => Ok(()),
@@ -217,7 +217,7 @@ async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
     cluster.join("second", 1).await;
     doubled(&cluster, &digests).await;
 
-    // The new one has nothing of its own that a backup of the first would lack, and the other way round.
+    // Both nodes now store the same readings, so a backup of the new node is complete.
     let (data, to) = (cluster.node(2).data(), cluster.node(2).data().with_extension("backup"));
     cluster.node(2).stop().await;
     let made = run(
@@ -257,7 +257,7 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
         (&count.into(), &0.into()),
         "{made}"
     );
-    // It is whole by itself.
+    // The backup is self-contained.
     let target = data.with_extension("restored");
     let words = ["cluster", "restore", "--node-id", "9", "--address", "127.0.0.1:7401"];
     let words = [&words[..], &["--from", text(&to), "--data-dir", text(&target)]].concat();
@@ -266,12 +266,13 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
 
     cluster.node(1).stop().await;
     cluster.node(2).kill().await;
-    // Which ones a node has follows from the numbers of the inspections, and it may be all of them.
+    // Replica placement depends on the inspection numbers, so this node may have all readings. Delete them to make the
+    // backup incomplete.
     for pack in std::fs::read_dir(data.join("blobs")).unwrap() {
         std::fs::remove_file(pack.unwrap().path()).unwrap();
     }
     let (_, made) = backup(&cluster, "part").await;
-    assert_eq!(made.code, Some(1), "an incomplete backup is no success: {made:?}");
+    assert_eq!(made.code, Some(1), "an incomplete backup must fail: {made:?}");
     assert_eq!(made.json()["readings_missing"], count);
     let says = format!("The backup lacks {count} of {count} raw readings");
     assert!(made.stderr.contains(&says), "{made:?}");
@@ -301,7 +302,7 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
     assert_eq!(
         kept["retention"],
         json!({ "archive": false }),
-        "nothing goes before a port says so"
+        "nothing is deleted by default"
     );
 
     let rule = [
@@ -340,14 +341,14 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
     assert_eq!(
         shown.inspection.unwrap().evidence,
         gone.evidence,
-        "what they said stays"
+        "the evidence is preserved"
     );
     assert_eq!(shown.timeline.last().unwrap().kind, "readings_deleted");
     let status = run(&cluster, 1, &["cluster", "status"]).await.good();
     assert_eq!(
         (&status["readings"]["missing"], &status["readings"]["lost"]),
         (&0.into(), &0.into()),
-        "deleted is not lost"
+        "deleted readings do not count as lost"
     );
 }
 
@@ -357,7 +358,7 @@ async fn readings_that_are_damaged_under_a_running_node_are_copied_again() {
     let cluster = Cluster::start(3, vec![full_lane()]).await;
     let all = digests(&concluded(&cluster, &visits(1)[0], 1).await);
     run(&cluster, 1, &["cluster", "wait"]).await.good();
-    // One intact copy is left.
+    // Corrupt all copies but one.
     for node in &holders(&cluster, all[0]).await[1..] {
         for file in cluster.nodes[node]
             .data()

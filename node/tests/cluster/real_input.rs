@@ -1,4 +1,4 @@
-//! Files from the field, through the command line: a customs declaration and a recorded portal pass lead to a conclusion.
+//! Feeds real customs declarations and a recorded radiation portal pass through the CLI, up to a conclusion.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::support::{Cluster, Finished, portcullis, seed_of, spare_lane, test_da
 
 const WITHIN: Duration = Duration::from_secs(30);
 
-/// The command line, asking one node.
+/// Runs CLI commands against one node.
 struct Console {
     endpoint: String,
 }
@@ -62,7 +62,7 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         .await;
     assert_eq!(
         &again["announced"][0]["command_number"], &announced["command_number"],
-        "the same file is the same request"
+        "resubmitting a file is idempotent"
     );
 
     let n42 = data.join("n42/passthrough.n42");
@@ -103,7 +103,7 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
             "{family}"
         );
     }
-    // Every finding about the declaration, and every one about the record, by code and place.
+    // The case shows every finding from both the declaration and the N42 record.
     let of_case = case["findings"].as_array().unwrap();
     for finding in of_declaration {
         let same = |one: &&Value| one["code"] == finding["code"] && one["detail"] == finding["detail"];
@@ -117,7 +117,7 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
         .unwrap()
         .iter()
         .find(|evidence| evidence["modality"] == "radiation")
-        .expect("the pass is evidence");
+        .expect("radiation evidence exists");
     let noted: Vec<&Value> = radiation["findings"]
         .as_array()
         .unwrap()
@@ -137,12 +137,12 @@ async fn a_declaration_and_a_recorded_pass_lead_to_a_review_that_names_every_fin
     every_looking_command_works_against_a_follower(&console).await;
 }
 
-/// A 64-bit number as protobuf's JSON writes it, or as a plain number.
+/// Parses a `u64` from a JSON number, or from the string that protobuf's JSON mapping uses.
 fn number(value: &Value) -> u64 {
     value
         .as_u64()
         .or_else(|| value.as_str()?.parse().ok())
-        .unwrap_or_else(|| panic!("{value} is no number"))
+        .unwrap_or_else(|| panic!("{value} is not a number"))
 }
 
 async fn every_looking_command_works_against_a_follower(console: &Console) {
@@ -151,7 +151,7 @@ async fn every_looking_command_works_against_a_follower(console: &Console) {
     assert_ne!(
         number(&status["leader"]),
         number(&status["answering_node"]),
-        "it is a follower that answers"
+        "the response comes from a follower"
     );
     let lanes = console.good(&["lane", "ls"]).await;
     assert_eq!(lanes["lanes"].as_array().unwrap().len(), 1, "{lanes}");
@@ -207,7 +207,7 @@ async fn every_declaration_is_announced_or_refused_with_the_file_and_the_element
         }
     }
     assert!(announced > 0, "some of the declarations name containers");
-    // What is no declaration is refused with the file's name, and announces nothing.
+    // A malformed declaration is rejected with its file name, and announces nothing.
     let before = number(&console.good(&["log", "head"]).await["size"]);
     let whole = std::fs::read(data.join("wco-dm/declarations/TT_IM004a.xml")).unwrap();
     let dir = tempfile::tempdir().unwrap();

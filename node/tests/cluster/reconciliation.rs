@@ -1,4 +1,5 @@
-//! Whatever a document says reaches holds, watch lists and customs: through the readers, the server and the ledger.
+//! End-to-end tests, from parser to ledger, that every value in a document is matched against holds and watch lists,
+//! and is visible to customs.
 
 use std::fs;
 
@@ -25,7 +26,7 @@ async fn watch(week: &Week, name: &str, rows: &str) {
         .good();
 }
 
-/// Returns the exit code.
+/// Submits a document and returns the command's exit code.
 async fn announce(week: &Week, content: impl AsRef<[u8]>) -> Option<i32> {
     let file = week.port.path("document");
     fs::write(&file, content).unwrap();
@@ -55,7 +56,7 @@ async fn a_held_bill_or_listed_number_in_any_cell_stops_its_container_before_and
     let container = |value: usize, cell: usize| format!("TSTU{value:03}{cell:03}");
     let mut rows = vec![format!("Container,{}", cells.map(|(header, _)| header).join(","))];
     for (number, value) in planted.into_iter().enumerate() {
-        // The last container has nothing planted.
+        // The last container is a control, with no flagged value.
         for at in 0..=cells.len() {
             let row = (0..)
                 .zip(cells)

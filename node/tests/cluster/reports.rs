@@ -1,4 +1,5 @@
-//! All five reports through the command line, with certificates and roles, on a node whose log has weeks of a biased port.
+//! Runs all five reports through the CLI, with mTLS and roles, on a log with several weeks of deliberately biased
+//! history.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +17,7 @@ use crate::support::eventually;
 
 const CONTAINERS: u64 = 9000;
 
-/// Gives node 1 a history of its own.
+/// Writes a synthetic history into the data directory of node 1, and returns its ground truth.
 fn write_history(port: &Port, period: Period) -> Truth {
     let (cluster, folder) = (ClusterId(rand::random()), port.path("data-1"));
     let settings = Settings::new(Path::new(&folder), cluster, 1, Arc::new(|| Some(Timestamp(unix_ms()))));
@@ -37,7 +38,7 @@ fn write_history(port: &Port, period: Period) -> Truth {
     history.truth
 }
 
-/// Retried while the index is being built.
+/// Runs a report, retrying while the index is being built.
 async fn report(port: &Port, who: &str, line: &str) -> Value {
     eventually("the report is ready", async || {
         let finished = port
@@ -51,7 +52,7 @@ async fn report(port: &Port, who: &str, line: &str) -> Value {
     .await
 }
 
-/// The cells of a row; null if there is none.
+/// Returns the cells of a row, or null if the row does not exist.
 fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
     let with_id = |list: &'a Value, id: &str| list.as_array()?.iter().find(|one| one["id"] == id);
     let row = with_id(&report["sections"], section).and_then(|section| with_id(&section["rows"], row));
@@ -112,7 +113,7 @@ async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() 
             .is_some_and(|rows| !rows.is_empty())
     );
     let public = report(&port, ana, "transparency").await;
-    // At the end of a month, the history may have begun in it.
+    // Only completed months are reported. Late in a month, the whole history may fall within the current month.
     let is_over = Date::of(period.from).month_number() < Date::of(Timestamp(unix_ms())).month_number();
     assert_eq!(cells(&public, "counts", "total").is_object(), is_over, "{public}");
 

@@ -1,5 +1,5 @@
-//! The manual's words about backup and restore, carried out as they are written: a node is backed up while the others work, and
-//! comes back from that under its own number.
+//! Runs the manual's backup and restore commands as written: a node is backed up while the others serve requests, and
+//! is restored under the same node ID.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -20,7 +20,7 @@ const MANUAL: &str = include_str!("../../../docs/backup.md");
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
 
-/// The manual's line that begins so, as arguments of the program, with other words in place of some.
+/// Returns the arguments of the manual's command that starts with `prefix`, after applying `substitutions`.
 fn words_of_manual(begins: &str, instead: &[(&str, &str)]) -> Vec<String> {
     let line = MANUAL.lines().find(|line| line.starts_with(begins));
     let line = line.unwrap_or_else(|| panic!("the manual has no line {begins:?}"));
@@ -32,13 +32,13 @@ fn words_of_manual(begins: &str, instead: &[(&str, &str)]) -> Vec<String> {
     line.split_whitespace().skip(1).map(word).collect()
 }
 
-/// Announces one container after another until it is stopped; how many were.
+/// Announces containers until `stop` is cancelled, and returns how many were acknowledged.
 async fn announce_on(channel: Channel, stop: CancellationToken) -> u64 {
     let mut client = InspectionServiceClient::new(channel);
     let mut announced = 0;
     while !stop.is_cancelled() {
         let request = announce(&format!("load-{announced}"), &format!("LOAD{announced}"), "T9");
-        // What had no answer is asked again under its id.
+        // A failed request is retried with the same request ID.
         if client.announce(deadline(request, CALL)).await.is_ok() {
             announced += 1;
         }
@@ -46,7 +46,7 @@ async fn announce_on(channel: Channel, stop: CancellationToken) -> u64 {
     announced
 }
 
-/// The root over the first `size` leaves that a node has, computed here.
+/// Fetches a node's first `size` leaves and computes their Merkle root locally.
 async fn root_at(channel: Channel, size: u64) -> Digest {
     let mut log = LogServiceClient::new(channel);
     let mut leaves = Vec::new();
@@ -84,7 +84,7 @@ async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by
     let made = run("portcullis cluster backup", "json").await.good();
     cluster.node(3).start();
     stop.cancel();
-    assert!(load.await.unwrap() > 0, "the others worked meanwhile");
+    assert!(load.await.unwrap() > 0, "the other nodes kept serving");
     cluster.kill_all().await;
 
     let done = run("portcullis cluster restore --from", "table").await;
@@ -104,9 +104,9 @@ async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by
         .unwrap();
     let there = channel(address);
     let request = announce("after", "MSKU1234565", "T9");
-    eventually("the restored node takes an announcement", async || {
+    eventually("the restored node accepts an announcement", async || {
         if let Some(ended) = node.try_wait().unwrap() {
-            panic!("the restored node ended: {ended}");
+            panic!("the restored node exited: {ended}");
         }
         let answer = InspectionServiceClient::new(there.clone())
             .announce(deadline(request.clone(), CALL))

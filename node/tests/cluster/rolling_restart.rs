@@ -1,5 +1,5 @@
-//! Planned changes under load: every node restarted one after another, and leadership moved from node to node. No request
-//! fails. Real processes, asked over gRPC like any client would.
+//! Rolling restarts and leadership transfers under load must not fail any request. Uses real node processes and
+//! ordinary gRPC clients.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,20 +15,20 @@ use tonic::transport::Channel;
 
 use crate::support::{Cluster, announce, channel, context, deadline, eventually};
 
-/// No request may take longer, whatever is restarted meanwhile.
+/// Upper bound for a request including its retries, even during a restart.
 const CALL: Duration = Duration::from_secs(5);
 const CLIENTS: u64 = 4;
 
-/// What a client was told: the answer to each request that it sent.
+/// The encoded responses that clients received, by request ID, with latency and retry statistics.
 #[derive(Default)]
 pub(super) struct Told {
     answers: BTreeMap<String, Vec<u8>>,
     slowest: Duration,
-    /// Tries that had to be repeated elsewhere.
+    /// Number of attempts that had to be retried on another node.
     repeated: u64,
 }
 
-/// Clients that announce without a pause, each over all endpoints in turn.
+/// Clients that announce containers continuously, round-robin over all endpoints.
 pub(super) struct Load {
     stop: Arc<AtomicBool>,
     answered: Arc<AtomicU64>,
@@ -36,12 +36,13 @@ pub(super) struct Load {
 }
 
 impl Load {
-    /// `tries`: how often one request may be sent, each time to the next node, under the same request id.
+    /// Starts the clients. A request is sent up to `max_attempts` times under the same ID, each time to the next node.
     fn start(cluster: &Cluster, tries: usize) -> Self {
         Self::numbered(0, cluster, tries)
     }
 
-    /// The same, with requests numbered from `first` on: a number is a request, and asking it again is no new one.
+    /// Like `start`, but numbers requests from `first`. The number determines the request ID, so a reused number counts
+    /// as a retry.
     pub(super) fn numbered(first: u64, cluster: &Cluster, tries: usize) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let answered = Arc::new(AtomicU64::new(0));
@@ -74,10 +75,10 @@ impl Load {
         }
     }
 
-    /// Waits until so many further requests have been answered.
+    /// Waits until `count` more requests have completed.
     pub(super) async fn flows(&self, more: u64) {
         let until = self.answered.load(Ordering::Relaxed) + more;
-        eventually("requests are answered", async || {
+        eventually("requests complete", async || {
             match self.answered.load(Ordering::Relaxed) {
                 answered if answered >= until => Ok(()),
                 answered => Err(format!("{answered} of {until}")),
@@ -99,7 +100,7 @@ impl Load {
     }
 }
 
-/// One request, until its answer is certain; it must come in time, and must not be a refusal.
+/// Sends an announcement, retrying until it succeeds. Panics on a refusal, a timeout, or after `max_attempts`.
 async fn ask(
     id: &str,
     container: &str,
@@ -112,7 +113,7 @@ async fn ask(
     let mut said = Vec::new();
     for number in 0..tries {
         let left = end.saturating_duration_since(Instant::now());
-        assert!(!left.is_zero(), "{id} has no answer within {CALL:?}: {said:?}");
+        assert!(!left.is_zero(), "{id} got no response within {CALL:?}: {said:?}");
         let mut client = InspectionServiceClient::new(channels[(turn + number) % channels.len()].clone());
         match client.announce(deadline(announce(id, container, "T9"), left)).await {
             Ok(answer) => return answer.into_inner(),
@@ -121,23 +122,23 @@ async fn ask(
                 let pause = pause.unwrap_or_else(|| panic!("{id} is refused: {status}"));
                 said.push(status.message().to_owned());
                 told.repeated += 1;
-                // Another node is asked next, so nothing has to be waited for in the first round.
+                // Back off only after every node has been tried once.
                 if number + 1 >= channels.len() {
                     tokio::time::sleep(pause.min(Duration::from_millis(50))).await;
                 }
             }
         }
     }
-    panic!("{id} has no answer after {tries} tries: {said:?}");
+    panic!("{id} got no response after {tries} attempts: {said:?}");
 }
 
-/// Everything that was acknowledged is there: each request gets its first answer again.
+/// Asserts that no acknowledged write was lost: replaying each request returns its original response.
 pub(super) async fn nothing_is_lost(cluster: &Cluster, told: &Told) {
     for (number, (id, answer)) in told.answers.iter().enumerate() {
         let (client, container) = id[1..].split_once('-').unwrap();
         let container = format!("C{client}N{container}");
         let node = cluster.ids()[number % cluster.ids().len()];
-        let again = eventually("the first answer comes again", async || {
+        let again = eventually("the replayed request succeeds", async || {
             let request = deadline(announce(id, &container, "T9"), CALL);
             let answer = cluster.inspections(node).announce(request).await;
             answer
@@ -163,12 +164,12 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
     }
     let told = load.end().await;
     eprintln!(
-        "{} requests, slowest {:?}, {} tries repeated elsewhere",
+        "{} requests, slowest {:?}, {} retries",
         told.answers.len(),
         told.slowest,
         told.repeated
     );
-    assert!(told.answers.len() > 100, "there was load: {}", told.answers.len());
+    assert!(told.answers.len() > 100, "too few requests: {}", told.answers.len());
     nothing_is_lost(&cluster, &told).await;
 }
 

@@ -12,8 +12,9 @@ use tokio_util::sync::CancellationToken;
 use crate::support::{Cluster, DEADLINE, Finished, PROGRAM, announce, eventually, portcullis};
 use crate::upgrade::release;
 
-/// Runs the script over three nodes, the first endpoint last. Its command asks this test to restart a node, and returns at once like `systemctl restart` of a
-/// simple service. Returns the nodes that were restarted, and what the script said if it failed.
+/// Runs the upgrade script on three nodes, upgrading the first endpoint last. The restart command signals this test
+/// through a file and does not wait for readiness, like `systemctl restart` of a simple service. Returns the restarted
+/// nodes, and the script's stderr if it failed.
 async fn upgrade(cluster: &mut Cluster, wait: &str, broken: Option<u64>) -> (Vec<u64>, Result<(), String>) {
     let folder = tempfile::tempdir().unwrap();
     let endpoints: Vec<String> = cluster.ids().into_iter().map(|id| cluster.endpoint(id)).collect();
@@ -149,7 +150,7 @@ async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_wh
     let first = acknowledged[0].0;
 
     let node = cluster.endpoint(1);
-    // Also of an announcement that the activation of the new version overtook.
+    // This includes any announcement that was in flight when the new cluster version was activated.
     assert_importers(&node, &acknowledged).await;
     let export = at(&node, "privacy export importer-of-load0").await.good();
     assert_eq!(export["legacy"]["open_inspections"], json!([first]), "{export}");
@@ -169,7 +170,7 @@ async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_wh
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
-    // Today's image model needs cluster version 4.
+    // The current image model needs cluster version 4.
     let image_model = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
     keeps_all_personal_data_and_keys("0.3.0/portcullis.xz", Some(image_model)).await;
 }
@@ -186,7 +187,7 @@ async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
     keeps_all_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
 }
 
-/// `image_model` replaces that of the shipped policy, for a release that does not know it.
+/// `image_model` overrides the shipped policy's image model, for releases that do not support the current model.
 async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
     let Some(released) = release("the rolling upgrade", binary).await else {
@@ -208,7 +209,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
             )
     };
     let node = cluster.endpoint(1);
-    // Needs the watch list and the secret key of the draw. `selection show` verifies the draw.
+    // Screening needs both the watch list and the secret key for random sampling. `selection show` verifies the draw.
     let screen = async |container: &str| {
         let declared = file(&format!("{container}.xml"), declaration(container).as_bytes());
         at(&node, &format!("announce --declaration {declared}")).await.good();
@@ -229,7 +230,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
     let today = shipped.image_model.unwrap().to_string();
     let text =
         include_str!("../../../cluster-config/policies/selective.toml").replace(&today, image_model.unwrap_or(&today));
-    // Without a budget, so that the random draw cannot send the container to a lane.
+    // Set the budget to zero, so that random sampling cannot send the container to a lane.
     let text = text
         .replace("budget = 5.0", "budget = 0.0")
         .replace(" = 0.5 ", " = 0.0 ");
@@ -293,7 +294,7 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
-    // Of the same version, so that only readiness can stop it.
+    // The nodes already run the target version, so only the readiness check can stop the script.
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (restarted, ended) = upgrade(&mut cluster, "12s", Some(3)).await;
     assert_eq!(restarted, [3]);
@@ -302,7 +303,7 @@ async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_it
     cluster.announce(&announce("after", "MSKU1234565", "T9")).await;
 }
 
-/// 0.4.0 has another version of openraft, with another vote request.
+/// Release 0.4.0 uses a different openraft version, whose vote request differs.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_directions() {

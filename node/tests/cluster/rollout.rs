@@ -27,7 +27,7 @@ const SENSORS: [Modality; 4] = [
 
 struct Port {
     cluster: Cluster,
-    /// Every container is this one, so that its evidence can be compared.
+    /// Reused for every pass, so that evidence is comparable between passes.
     visit: Visit,
     passes: u64,
 }
@@ -43,9 +43,9 @@ impl Port {
         portcullis(&arguments, Duration::from_secs(60)).await
     }
 
-    /// The run, once it has compared so many containers.
+    /// Waits until the rollout has compared the given number of containers, and returns its status.
     async fn run_after(&self, containers: u64) -> Value {
-        eventually("the run has compared them", async || {
+        eventually("the rollout has compared the containers", async || {
             let run = self.typed("", "policy rollout").await.good()["rollout"].clone();
             (run["containers"] == containers)
                 .then(|| run.clone())
@@ -54,7 +54,7 @@ impl Port {
         .await
     }
 
-    /// Takes the container through the lane and out of the port. Returns its concluded inspection, and its controller.
+    /// Scans the container on the lane. Returns the concluded inspection and the lane's controller.
     async fn pass(&mut self) -> (pb::Inspection, Attached) {
         self.passes += 1;
         let (cluster, visit, boot) = (&self.cluster, &self.visit, self.passes);
@@ -74,7 +74,7 @@ impl Port {
             .iter_mut()
             .map(|(modality, sensor)| sensor.measure(*modality, &source, visit));
         futures::future::join_all(passes).await;
-        let case = eventually("it is concluded", async || {
+        let case = eventually("the case is concluded", async || {
             let case = cluster.inspection(1, number).await.inspection.unwrap();
             case.conclusion.is_some().then_some(case).ok_or_else(String::new)
         })
@@ -111,7 +111,7 @@ fn decided_by(case: &pb::Inspection) -> (pb::Tier, Digest) {
     )
 }
 
-/// Who weighed the X-ray image, and with what result.
+/// Returns the X-ray evidence, reduced to its interpreter and total weights.
 fn image(case: &pb::Inspection) -> pb::Evidence {
     let mut images = case
         .evidence
@@ -216,12 +216,12 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
     port.fail_over().await;
     assert_eq!(decided_by(&port.screened().await).1, bad.digest());
     port.screened().await;
-    assert_eq!(decided_by(&port.screened().await), released, "the fourth hold ends it");
+    assert_eq!(decided_by(&port.screened().await), released, "the fourth hold triggers the rollback");
     assert_eq!(port.run_after(4).await["state"], "rolled_back_high");
     let alarms = port.typed("", "alarm ls").await;
     assert!(alarms.stdout.contains("rollout:canary"), "{alarms:?}");
 
-    // A lane under the candidate makes the same of the image as the canary did.
+    // Once the candidate is active, the lane produces the same image evidence as the canary did.
     port.typed("ben", &format!("policy approve {file} --reason anyway"))
         .await
         .good();

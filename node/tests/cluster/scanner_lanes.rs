@@ -1,4 +1,4 @@
-//! Installed scanners as devices of lanes, from the command line, on three nodes with TLS.
+//! Tests installed scanners that are assigned to lanes, through the CLI, on three nodes with TLS.
 
 use std::fs;
 
@@ -17,7 +17,7 @@ fn repository_file(path: &str) -> String {
     format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// A port whose X-ray scanner `north` is on lane 3, and whose policy is the shipped one for a single X-ray.
+/// Starts a cluster with the X-ray scanner `north` on lane 3 and the shipped `x-ray-only` policy.
 pub(crate) async fn port_with_scanner() -> (Port, Site) {
     let port = Port::found_with_short_timeouts().await;
     for (name, role) in [
@@ -64,7 +64,7 @@ pub(crate) async fn wait_for_state(port: &Port, state: &str) {
     .await;
 }
 
-/// Waits until the cause of an alarm contains `cause`, or until it is not active.
+/// Waits until the alarm is active with `cause` in its detail or, if `cause` is `None`, until it is inactive.
 pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
     eventually(&format!("the alarm {name} is {cause:?}"), async || {
         let listed = by(port, ANA, "alarm ls").await.good();
@@ -79,7 +79,7 @@ pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>)
     .await;
 }
 
-/// Exports the whole log and the case of the container, and re-derives both.
+/// Exports audit packs for the whole log and for the container's case, and verifies both.
 async fn verify_audit_packs(port: &Port) {
     let directory = tempfile::tempdir().unwrap();
     let [key, log, pack] =
@@ -94,7 +94,7 @@ async fn verify_audit_packs(port: &Port) {
     }
 }
 
-/// An N42 record without its start times, so that it is dated by its file.
+/// Removes the start times from an N42 record, so that the gateway uses the file's timestamp instead.
 fn without_dates(record: &str) -> String {
     let lines = record.lines().filter(|line| !line.contains("StartDateTime"));
     Vec::from_iter(lines).join("\n")
@@ -188,7 +188,7 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     gateway.kill().await.unwrap();
     let killed = std::time::Instant::now();
     wait_for_alarm(&port, "scanner:north", None).await;
-    // The heartbeat stays valid for longer than one wait may take.
+    // A heartbeat stays valid for longer than the timeout of `eventually`, so wait in two steps.
     let is_due = async || (killed.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
     eventually("half of the heartbeat's validity has passed", is_due).await;
     wait_for_state(&port, "gateway_silent").await;
@@ -275,7 +275,7 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
     verify_audit_packs(&port).await;
 }
 
-/// Waits until the terminal's system is given this instruction, by the API and in the latest CUSRES.
+/// Waits until both the API and the latest CUSRES message give the terminal this instruction.
 async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
     eventually(&format!("the instruction is {text}"), async || {
         let shown = by(port, "system-tos-1", &format!("inspection show {CONTAINER}"))
@@ -301,7 +301,7 @@ async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
 }
 
 async fn read_image(port: &Port, verdict: &str) {
-    let review = eventually("an image waits", async || {
+    let review = eventually("an image is allocated", async || {
         let work = by(port, OFFICER, "images next").await.good();
         work["work"]["tasks"][0]["review"].as_u64().ok_or(work.to_string())
     });
@@ -393,8 +393,8 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
     .good();
     wait_for_instruction(&port, "scan_again", "SCAN AGAIN AT LANE 3").await;
     let is_back = async || (first_pass.elapsed().as_secs() > 20).then_some(()).ok_or(String::new());
-    eventually("the truck has driven round", is_back).await;
-    // A text chunk after the header makes it another file that shows the same load.
+    eventually("the truck has had time to return", is_back).await;
+    // Insert a PNG text chunk after the header, to get a different file with the same pixels.
     image.splice(33..33, *b"\0\0\0\x06tEXtPass\x002\x59\xff\xc9\x66");
     fs::write(x_ray.folder.join(format!("{CONTAINER}_2.png")), &image).unwrap();
     fs::write(

@@ -22,7 +22,7 @@ use crate::support::{Cluster, Finished, eventually, free_port, portcullis, progr
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
 
-/// A row of `expected.csv`, with a real scan of as many containers.
+/// A row of `expected.csv`, paired with a real image that shows the same number of containers.
 struct Scan {
     record: PathBuf,
     time: String,
@@ -75,7 +75,7 @@ fn day(data: &Path) -> Vec<Scan> {
 }
 
 impl Scan {
-    /// Its record in its own encoding, with `from` replaced by `to`, and captured `at`.
+    /// Returns the record in its original encoding, with the capture time set to `at` and `from` replaced by `to`.
     fn record(&self, at: &str, (from, to): (&str, &str)) -> Vec<u8> {
         let bytes = fs::read(&self.record).unwrap();
         let text = portcullis_domain::text_file::decode(&bytes).unwrap();
@@ -90,7 +90,7 @@ impl Scan {
         }
     }
 
-    /// Writes so many tenths of its image and of its record.
+    /// Writes the image and the record, each truncated to the given number of tenths (10 is the whole file).
     fn write(&self, site: &Site, record: &[u8], [of_image, of_record]: [usize; 2]) {
         fs::write(
             site.folder.join(&self.image_name),
@@ -128,7 +128,7 @@ impl Site {
         )
         .await
         .good();
-        // The key stays.
+        // Updating the scanner without `--key` preserves its key.
         by(
             port,
             ANA,
@@ -183,7 +183,7 @@ impl Site {
     }
 }
 
-/// Forwards each of `near` to a node. Aborting it cuts every connection.
+/// Proxies each of `proxy_addresses` to one node. Aborting the task drops every connection.
 async fn link(near: &[String], port: &Port) -> JoinHandle<()> {
     let mut listeners = JoinSet::new();
     for (address, node) in near.iter().zip(port.addresses.clone()) {
@@ -224,7 +224,7 @@ pub(crate) async fn case_when(port: &Port, container: &str, holds: impl Fn(&Valu
     .await
 }
 
-/// Has every image cleared, some of them twice.
+/// Has the analysts clear every image, including any second readings.
 async fn clear_images(port: &Port, analysts: [&str; 2]) {
     for who in analysts {
         by(port, who, "images start").await.good();
@@ -300,7 +300,8 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
         .for_each(|file| fs::remove_file(file).unwrap());
     let _north_gateway = north.start(&port, &port.addresses);
 
-    // The distant site loses its link. The leader dies while it catches up, and the documents of its containers come last.
+    // The remote site loses its connection. The leader crashes while the site catches up, and the site's containers are
+    // announced only afterwards.
     let near = Vec::from_iter((0..3).map(|_| free_port().unwrap().to_string()));
     let (connected, _south_gateway) = (link(&near, &port).await, south.start(&port, &near));
     deliver(&of_south[..1], &south);
@@ -320,7 +321,7 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
     port.nodes[leader - 1] = port.node(leader, true);
     announce(&port, &numbers(of_south), "T2").await;
 
-    // A misread number goes to an officer, who is offered the right one.
+    // A misread container number goes to an officer, with the correct number as a suggestion.
     let (misread, right) = ("TSTU1000887", &of_north[7].containers[0]);
     of_north[7].write(&north, &of_north[7].record(&now, (right, misread)), [10; 2]);
     case_when(&port, misread, |case| {
@@ -383,7 +384,7 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
     assert_eq!(
         by(&port, "system-south", &submit).await.code,
         Some(5),
-        "it serves another terminal"
+        "this gateway belongs to another terminal"
     );
     for result in ["recorded", "known"] {
         assert_eq!(by(&port, "system-north", &submit).await.good()["result"], result);
@@ -425,7 +426,8 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
             .filter(|line| line.contains(&format!("\"{kind}\"")) && line.contains("\"external\""))
             .count()
     };
-    // One for each container, the update and the second scan. Only the officer's identification bypasses the lane.
+    // One record per container, plus the rewritten record and the second scan. Only the officer's identification
+    // bypasses the lane.
     assert_eq!((submitted("record_received"), submitted("scan_recorded")), (18 + 2, 1));
     assert!(
         !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
@@ -489,7 +491,8 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
     objects.retain(|path| path.iter().any(|part| part == "readings"));
     assert_copies(&objects, 1);
 
-    // A recipe that gives other readings is refused. Its last byte is part of the capture time.
+    // A recipe (the parameters for deriving readings from the image) is rejected if it yields different readings. Its
+    // last byte is part of the capture time.
     let digest: Digest = saved["saved"][0]["sha256"].as_str().unwrap().parse().unwrap();
     let blob = fs::read(objects.iter().find(|path| path.ends_with(digest.to_string())).unwrap()).unwrap();
     let recipe = &mut DerivedReadings::decode(&blob).unwrap().recipe.to_vec();
@@ -505,7 +508,7 @@ async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
         .unwrap_err();
     assert!(refusal.message().contains("differs from the image"), "{refusal}");
 
-    // One replica after the other is lost and repaired. Then all are lost, and imported from the backup.
+    // Lose and repair one replica at a time. Then lose all replicas and import them from the backup.
     for lost in [&[1][..], &[2], &[3], &[1, 2, 3]] {
         let has_pack = |store: &&PathBuf| {
             let is_full = |file: &PathBuf| file.metadata().is_ok_and(|file| file.len() > image.len() as u64);

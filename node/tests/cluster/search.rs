@@ -1,4 +1,5 @@
-//! `inspection search` and `rule test` on real nodes: every condition, and the index across restarts, deletion and another log.
+//! Tests `inspection search` and `rule test` on real nodes: every filter, and index recovery after a restart, a
+//! deletion, or a swap with another cluster's index.
 
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use crate::support::{Cluster, announce, concluded, eventually, full_lane, left, 
 
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// The results of a search, once the node's index has caught up.
+/// Runs a search, retrying until the node's index has caught up.
 async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
     let endpoint = cluster.endpoint(1);
     let arguments = [
@@ -17,7 +18,7 @@ async fn search(cluster: &Cluster, arguments: &[&str]) -> Vec<Value> {
         arguments,
     ]
     .concat();
-    eventually("a search is answered", async || {
+    eventually("the search succeeds", async || {
         let run = portcullis(&arguments, WITHIN).await;
         match run.code {
             Some(0) => Ok(run.json()["results"].as_array().unwrap().clone()),
@@ -33,7 +34,7 @@ async fn containers(cluster: &Cluster, arguments: &[&str]) -> Vec<String> {
     results.iter().map(name).collect()
 }
 
-/// At a terminal without lanes, where it stays pending.
+/// Announces a container at a terminal without lanes, so that it stays pending.
 async fn declare(cluster: &Cluster, container: &str, code: &str, description: &str, origin: &str) {
     let mut request = announce(container, container, "T9");
     let item = &mut request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0];

@@ -1,4 +1,4 @@
-//! Security monitoring, certificates that expire, sessions that idle, and the console behind nginx.
+//! Security monitoring, certificate expiry, idle session timeouts, and the web console behind nginx.
 
 use std::path::Path;
 use std::time::Duration;
@@ -58,7 +58,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
     assert_eq!(
         denied.iter().filter(of_ben).count(),
         21,
-        "each call and the alarm: {denied:?}"
+        "one event per call, plus the alarm: {denied:?}"
     );
 
     let (keys, scan) = (
@@ -109,7 +109,7 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
         .issue(&"node/3".parse().unwrap(), &[], Duration::from_secs(10))
         .unwrap();
     replace(Path::new(&port.path("node-3.pem")), &brief.pem).unwrap();
-    eventually("the cluster says so, and another node leads", async || {
+    eventually("the expiry is reported, and another node leads", async || {
         let status = port.by("person-ana", &["cluster", "status"]).await;
         let said = status.code == Some(11)
             && status
@@ -122,7 +122,7 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
     .await;
     assert_eq!(get(&port.addresses[2], "/readyz").await.unwrap().0, 503);
     // A certificate is valid throughout its last second.
-    eventually("a client says why it refuses the node", async || {
+    eventually("the client reports the expired certificate", async || {
         let direct = run(&[
             "cluster",
             "status",
@@ -161,7 +161,7 @@ async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_
         .good();
 }
 
-/// Status, headers and body of an answer, through curl with a jar of cookies.
+/// Runs curl with a cookie jar, and returns the response's status line, headers and body.
 pub(crate) async fn curl(port: &Port, words: &[&str]) -> String {
     let jar = port.path("cookies");
     let options = [
@@ -200,7 +200,7 @@ pub(crate) async fn has(program: &str) -> bool {
     found
 }
 
-/// Logs a person in at a console. The form has an `Origin` and no `Sec-Fetch-Site`, as from an older browser.
+/// Logs a user in to the web console. Like an older browser, sends `Origin` but not `Sec-Fetch-Site`.
 async fn log_in(port: &Port, name: &str, base: &str) -> String {
     let made = port
         .by(
@@ -323,5 +323,5 @@ async fn a_page_that_only_refreshes_itself_lets_its_session_expire() {
         assert!(began.elapsed() < Duration::from_secs(120), "the session is still alive");
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert!(began.elapsed() > Duration::from_secs(30), "it worked until then");
+    assert!(began.elapsed() > Duration::from_secs(30), "the session expired too early");
 }

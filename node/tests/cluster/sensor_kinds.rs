@@ -1,4 +1,4 @@
-//! A biological-agent detector, added as docs/sensor-kinds.md says: by configuration and a Python driver.
+//! Adds custom detectors as described in docs/sensor-kinds.md, with only configuration and a Python driver.
 
 use std::path::Path;
 use std::time::Duration;
@@ -122,7 +122,7 @@ async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_c
     let replayed = cluster.inspection(1, held.number).await.inspection.unwrap();
     assert_eq!(
         replayed.conclusion, held.conclusion,
-        "replaying the log derives it again"
+        "replaying the log reproduces the conclusion"
     );
 }
 

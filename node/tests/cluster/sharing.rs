@@ -8,7 +8,7 @@ use crate::certified::{Port, refused};
 use crate::support::eventually;
 use crate::watchlists::announce;
 
-/// A senior officer at the owner, and an analyst and officer at the port.
+/// A senior officer in the list owner's cluster, and an analyst and officer in the port's cluster.
 const BEN: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
 
@@ -46,7 +46,8 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
         port.grant(name, role, &[]).await;
     }
 
-    // Another agency's share is refused, even with its key. The container is selected all the same.
+    // Access to another agency's share is denied, even with that share's key. Selection still completes for the
+    // container.
     add_partner(&port, "south", &foreign_key).await;
     announce(&port, LISTED, CLEAN_TRADER).await;
     assert_eq!(screened(&port, LISTED, &["customs"]).await, json!([]));
@@ -54,7 +55,7 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     add_partner(&port, "north", &foreign_key).await;
     until_problem(&port, "not the pinned one").await;
 
-    // With the right key it is checked without being announced again.
+    // With the correct key, the container is checked without a new announcement.
     add_partner(&port, "north", &key).await;
     let hit = &screened(&port, LISTED, &[]).await[0];
     assert_eq!(
@@ -66,7 +67,8 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     announce(&port, OF_LISTED_TRADER, "de 123 456 789").await;
     assert_eq!(screened(&port, OF_LISTED_TRADER, &[]).await[0]["field"], "importer");
 
-    // Three containers and two traders have spent a quota of five, and a restart of the owner does not renew it.
+    // Three containers and two traders have used up a quota of five. Restarting the owner's cluster does not reset the
+    // quota.
     grant(&owner, "north", "system/north-port", 5).await;
     for node in &mut owner.nodes {
         node.kill().await.unwrap();
@@ -76,7 +78,7 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     screened(&port, OVER_QUOTA, &["customs"]).await;
     until_problem(&port, "quota is spent").await;
     let shares = owner.by(BEN, &["sharing", "ls"]).await.good();
-    // More only if a response was lost.
+    // Usage exceeds five only if a response was lost.
     assert!(shares["shares"][0]["used_today"].as_u64() >= Some(5), "{shares}");
 
     // A rotation keeps the pinned key. Everything is checked again, and known hits are not repeated.
@@ -95,7 +97,7 @@ async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
         "NOT_PERMITTED",
     );
 
-    // The first identifier of each search proves that the search finds what is there.
+    // The first identifier in each list is a positive control for the file search.
     let secrets = [UNSEEN, CLEAN, OF_LISTED_TRADER, OVER_QUOTA, CLEAN_TRADER];
     assert_eq!(
         secrets.map(|one| has_file_with(&owner, one)),
@@ -123,7 +125,8 @@ async fn add_partner(port: &Port, share: &str, key: &str) {
     port.by(BEN, &Vec::from_iter(words.split(' '))).await.good();
 }
 
-/// The hits of a container, once it is selected and exactly these partners have not checked it.
+/// Waits until selection has completed and exactly the partners in `not_checked` are outstanding. Returns the
+/// container's hits.
 async fn screened(port: &Port, container: &str, not_checked: &[&str]) -> Value {
     eventually(
         &format!("{container} lacks the checks of {not_checked:?}"),
@@ -137,7 +140,7 @@ async fn screened(port: &Port, container: &str, not_checked: &[&str]) -> Value {
     .await
 }
 
-/// Waits until the partner's alarm has this cause; for an empty one, until it has cleared.
+/// Waits until the partner's problem contains `cause` or, if `cause` is empty, until the problem has cleared.
 async fn until_problem(port: &Port, cause: &str) {
     eventually(&format!("the partner's problem is {cause:?}"), async || {
         let listed = port.by(BEN, &["sharing", "ls"]).await;
@@ -149,7 +152,7 @@ async fn until_problem(port: &Port, cause: &str) {
     .await;
 }
 
-/// Searches the data directories and the process logs of all its nodes.
+/// Returns whether any node's data directory or process log contains `text`.
 fn has_file_with(cluster: &Port, text: &str) -> bool {
     let mut grep = Command::new("grep");
     let grep = grep.env("LC_ALL", "C").args(["-rlsF", text, &cluster.path("")]);

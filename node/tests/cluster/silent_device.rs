@@ -1,4 +1,4 @@
-//! A device that is attached and says nothing, not even that it is there.
+//! Tests the keep-alive timeout for an attached device that stops responding.
 
 use std::time::{Duration, Instant};
 
@@ -6,7 +6,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::message::FromDevice;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device_message::Message;
-use portcullis_proto::v1::lane_message::Message as Told;
+use portcullis_proto::v1::lane_message::Message as LaneMessageKind;
 use portcullis_proto::v1::lane_service_client::LaneServiceClient;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -37,18 +37,18 @@ async fn a_device_that_answers_no_ping_loses_its_place_after_five_seconds_and_on
     let given_up = async {
         loop {
             match lane.message().await {
-                Ok(Some(message)) => pings += u32::from(matches!(message.message, Some(Told::Ping(_)))),
+                Ok(Some(message)) => pings += u32::from(matches!(message.message, Some(LaneMessageKind::Ping(_)))),
                 other => return other.map(|_| ()),
             }
         }
     };
-    // The limit of other streams, 30 s, is far away.
+    // Wait well under 30 s, so that the general stream timeout cannot be what closes the stream.
     let ended = timeout(Duration::from_secs(20), given_up)
         .await
-        .expect("it is given up");
+        .expect("the device is disconnected");
     assert_eq!(ended.unwrap_err().code(), Code::DeadlineExceeded);
     assert!(attached.elapsed() >= Duration::from_secs(5), "{:?}", attached.elapsed());
-    assert!(pings >= 4, "it was asked {pings} times");
+    assert!(pings >= 4, "only {pings} pings were sent");
 
     let equipment = EquipmentId::new("TGHU7654322").unwrap();
     idle.say(FromDevice::Arrived { equipment }).await;

@@ -35,7 +35,7 @@ fn assert_fails(finished: &Finished, text: &str) {
     );
 }
 
-/// Adds node 2 as a standby to a cluster of one.
+/// Adds node 2 as a standby to a single-node cluster.
 async fn add_standby(cluster: &Cluster) -> Node {
     let mut config = cluster.joining("standby", 1);
     (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
@@ -75,7 +75,8 @@ async fn off_site(node: &Node) -> Value {
     findings.find(|finding| finding["about"] == "off-site copy").unwrap()["state"].clone()
 }
 
-/// The voters, once all actors run on them. Those of a lost site move when its nodes have timed out.
+/// Waits until all actors run on voters, and returns the voters. A lost site's actors move only after its nodes time
+/// out.
 async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
     eventually("only voters run actors", async || {
         let status = cluster
@@ -117,7 +118,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     assert_fails(&on(&cluster.nodes[&1], "cluster promote").await, "not a standby");
     assert_fails(&at(&cluster, 1, "cluster demote 1").await, "QUORUM_AT_RISK");
 
-    // A second voter or synchronous replica that hangs would stop all of this.
+    // If the hung standby were a voter or a synchronous replica, all of the following steps would block.
     standby.signal(Signal::STOP);
     announce_to(&cluster, "MSKU1234565", KEPT).await;
     cases.push(concluded(&cluster, &plan.visits()[1], 2).await);
@@ -168,7 +169,8 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     cluster.node(2).kill().await;
     assert_has_data(&cluster, home, &cases).await;
     at(&cluster, home, "hold place MSKU1234565 --reason tip").await.good();
-    // The old node remembers, although it can no longer reach the promoted one.
+    // The old node has persisted that it was superseded, so it refuses to start even with the promoted node
+    // unreachable.
     assert_fails(&on(&old, "node run").await, "superseded");
     assert_fails(&on(&old, "cluster recover").await, "superseded");
 }
@@ -214,7 +216,7 @@ async fn the_site_loss_drill_releases_no_stopped_container_and_meets_its_objecti
     );
 }
 
-/// Runs the drill on real scans. It fails at the first step that has the wrong outcome.
+/// Runs the site-loss drill with real scans. The drill fails at the first step with a wrong outcome.
 async fn drill_with_scans(flag: &str) -> Option<Value> {
     let scans = format!("--scans={}", test_data("site loss")?.join("scans/images").display());
     portcullis_test_support::take_all_cluster_slots();

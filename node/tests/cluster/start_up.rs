@@ -1,4 +1,4 @@
-//! A node that cannot start says why, where, and what to do, and ends at once.
+//! A node that cannot start exits immediately, with an error that gives the cause, its location and a fix.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -9,11 +9,11 @@ use tokio::process::Child;
 
 use crate::support::{Finished, eventually, free_port, portcullis, program};
 
-/// Long enough for a busy machine; nothing here waits for anything.
+/// Generous enough for a busy machine. These commands normally exit immediately.
 const AT_ONCE: Duration = Duration::from_secs(15);
 const CLUSTER: &str = "00112233445566778899aabbccddeeff";
 
-/// A folder with the configuration of a cluster of one node.
+/// A temporary directory for the configuration and data of a single-node cluster.
 struct Place {
     dir: tempfile::TempDir,
 }
@@ -29,7 +29,7 @@ impl Place {
         self.dir.path().join("data")
     }
 
-    /// Writes a configuration: id of the cluster, where to listen, and further lines.
+    /// Writes a configuration file with the given cluster ID, listen address and extra TOML, and returns its path.
     fn config(&self, name: &str, cluster: &str, listen: impl std::fmt::Display, more: &str) -> PathBuf {
         let path = self.dir.path().join(name);
         let text = format!(
@@ -42,11 +42,11 @@ impl Place {
     }
 }
 
-/// Runs a node that is expected to end by itself, with an error.
+/// Runs a node and asserts that it exits with an error.
 async fn refused(config: &Path) -> Finished {
     let ended = portcullis(&["node", "run", "--config", config.to_str().unwrap()], AT_ONCE).await;
     assert!(ended.code.is_some_and(|code| code != 0), "{ended:?}");
-    assert_eq!(ended.stdout, "", "data goes to stdout, and this is none");
+    assert_eq!(ended.stdout, "", "errors must not go to stdout");
     assert!(!ended.stderr.contains("panicked"), "{ended:?}");
     ended
 }
@@ -61,7 +61,7 @@ fn assert_says(ended: &Finished, phrases: &[&str]) {
     }
 }
 
-/// A node that runs.
+/// Starts a node and waits until it is healthy.
 async fn running(config: &Path, address: SocketAddr) -> Child {
     let child = program()
         .args(["node", "run", "--stop-with-stdin", "--config"])
@@ -96,7 +96,7 @@ async fn an_unknown_key_is_refused_with_its_place_and_the_key_that_was_meant() {
     let ended = refused(&config).await;
     let line = format!("{}:11:1", config.display());
     assert_says(&ended, &[&line, "raft.hartbeat_ms", "did you mean raft.heartbeat_ms?"]);
-    assert!(!place.data().exists(), "nothing was begun");
+    assert!(!place.data().exists(), "no data directory is created");
 }
 
 #[tokio::test]
@@ -156,11 +156,11 @@ async fn a_data_folder_is_refused_while_another_process_has_it_and_ever_after_by
         ],
     );
 
-    // It stops when its standard input ends.
+    // The node stops when its stdin is closed.
     drop(first.stdin.take());
     let status = tokio::time::timeout(AT_ONCE, first.wait())
         .await
-        .expect("it stops soon")
+        .expect("the node exits")
         .unwrap();
     assert!(status.success(), "{status}");
 
@@ -191,7 +191,7 @@ async fn a_data_folder_is_refused_while_another_process_has_it_and_ever_after_by
         ],
     );
 
-    // None of this has harmed it.
+    // The failed starts have not damaged the data directory.
     let again = running(&config, address).await;
     drop(again);
 }

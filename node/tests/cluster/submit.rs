@@ -1,16 +1,16 @@
-//! Many writes over one stream, and reads that have seen them.
+//! Batched writes over the `Submit` stream, and read-after-write consistency.
 
 use std::collections::BTreeMap;
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::submission::Command;
-use portcullis_proto::v1::submit_result::Result as Answer;
+use portcullis_proto::v1::submit_result::Result as Outcome;
 use tonic::transport::Channel;
 
 use crate::support::{Cluster, DEADLINE, announce, context};
 
-/// No lane stands there, so that what is announced for it stays as it is.
+/// Containers announced for this terminal are never scanned, so their state is stable.
 const QUIET: &str = "T9";
 
 fn submission(command: Command) -> pb::Submission {
@@ -23,19 +23,19 @@ fn announcing(request_id: &str, equipment: &str) -> pb::Submission {
 
 fn inspection(result: &pb::SubmitResult) -> u64 {
     match result.result.as_ref().unwrap() {
-        Answer::Announced(announced) => announced.inspection,
+        Outcome::Announced(announced) => announced.inspection,
         other => panic!("{other:?}"),
     }
 }
 
 fn failure(result: &pb::SubmitResult) -> &pb::Failure {
     match result.result.as_ref().unwrap() {
-        Answer::Failure(failure) => failure,
+        Outcome::Failure(failure) => failure,
         other => panic!("{other:?}"),
     }
 }
 
-/// Sends these batches over one stream: the results of each of them, by its number. Each is answered once.
+/// Sends `batches` over one stream and returns the results by batch number. Panics on a duplicate response.
 async fn answers(
     mut client: InspectionServiceClient<Channel>,
     sent: impl IntoIterator<Item = pb::SubmitRequest, IntoIter: Send + 'static>,
@@ -56,10 +56,10 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
     let follower = cluster.follower().await;
     let first = [
         announcing("req-1", "MSKU1234565"),
-        // Nothing in it.
+        // Invalid: no command.
         pb::Submission { command: None },
         announcing("req-2", "CSQU3054383"),
-        // The first one again: the first answer again.
+        // A retry of the first request, which must return the same result.
         announcing("req-1", "MSKU1234565"),
         submission(Command::ReportDeparture(pb::ReportDepartureRequest {
             context: context("req-3"),
@@ -123,7 +123,8 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
     }
 }
 
-/// Batches that wait are handed on together; each still gets the answers to its own commands, refused ones in their place.
+/// The server coalesces queued batches. Each batch must still get its own results, with failures at the right
+/// positions.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: consensus"]
 async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {

@@ -1,4 +1,4 @@
-//! Rules, holds, the draw and four-eyes approval, through the commands of officers and of a terminal system.
+//! Rules, holds, random sampling and four-eyes approval, tested through the CLI as officers and as a terminal system.
 
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
@@ -38,7 +38,7 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
 
     a_new_rule_reselects(&port).await;
 
-    // Other goods, which the rule does not match, and still the same draw and the same scan.
+    // Re-announcing with goods that the rule does not match changes neither the random draw nor the required scan.
     let withdraw = ["inspection", "withdraw", RULED, "--reason", "rebooked"];
     port.by(TERMINAL, &withdraw).await.good();
     let second = announce(&port, RULED, "flowers").await;
@@ -53,7 +53,7 @@ async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_lear
 
     let waive = ["selection", "waive", RULED, "--reason", "diplomatic consignment"];
     two_officers(&port, &waive, RULED, "queued").await;
-    // The change of goods outlasts the waiver.
+    // After the waiver, the changed goods still require a review.
     assert_eq!(
         at_stage(&port, RULED, "under_review").await["selection"]["waived"],
         true
@@ -191,7 +191,8 @@ async fn a_hold_precedes_the_announcement(port: &Port) -> String {
     inspection
 }
 
-/// One officer changes nothing, not even by asking twice, and nor does an officer of another terminal.
+/// Asserts that `command` needs a second officer. Neither a repeat by the first officer nor an officer of another
+/// terminal counts.
 async fn two_officers(port: &Port, command: &[&str], container: &str, stage: &str) {
     assert_eq!(port.by(BEN, command).await.good()["awaits_officer"], true);
     failed(&port.by(BEN, command).await, "another officer");
@@ -296,7 +297,7 @@ async fn at_stage(port: &Port, container: &str, stage: &str) -> Value {
     .await
 }
 
-/// What an officer reads on a terminal.
+/// Runs a command as an officer and returns its table output.
 async fn table(port: &Port, command: &[&str]) -> String {
     let (identity, endpoints) = (port.path(&format!("{BEN}.pem")), port.addresses.join(","));
     let options = ["--identity", &identity, "--endpoint", &endpoints, "-o", "table"];

@@ -1,4 +1,4 @@
-//! Three node processes, asked over gRPC like any client would: any node answers, and kills lose nothing.
+//! Tests three node processes through gRPC: every node serves requests, and crashes lose no data.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::support::{
     Attached, Cluster, DEADLINE, Refused, announce, announced, context, deadline, eventually, full_lane, spare_lane,
 };
 
-/// No lane stands there, so that what is announced for it stays as it is.
+/// Containers announced for this terminal are never scanned, so their state is stable.
 const QUIET: &str = "T9";
 const CALL: Duration = Duration::from_secs(5);
 
@@ -46,7 +46,7 @@ async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_o
     assert_eq!(
         again.encode_to_vec(),
         answer.encode_to_vec(),
-        "the first answer, byte for byte"
+        "a retry returns identical bytes"
     );
     let second = announce("req-2", "CSQU3054383", QUIET);
     let answer_to_second = cluster.announce(&second).await;
@@ -54,7 +54,7 @@ async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_o
     cluster.node(leader).start();
     cluster.ready().await;
 
-    // All nodes lose power at once; what they acknowledged is on their disks.
+    // All nodes crash at once. Every acknowledged write must be on disk.
     cluster.kill_all().await;
     cluster.node(1).start();
     one_node_of_three_says_that_it_cannot_answer_for_the_cluster(&cluster, 1).await;
@@ -67,7 +67,7 @@ async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_o
         assert_eq!(
             again.encode_to_vec(),
             answer.encode_to_vec(),
-            "the first answer, byte for byte"
+            "a retry returns identical bytes"
         );
     }
     assert_eq!(depart(&cluster, 3, "req-depart", "MSKU1234565").await, refused);
@@ -89,7 +89,7 @@ async fn any_node_answers_the_same_and_kills_of_the_leader_and_of_all_nodes_at_o
     .await;
     assert_eq!(
         missed[0].0, token.1,
-        "the token is good for other processes of the same cluster"
+        "the resume token survives a restart"
     );
 }
 
@@ -103,12 +103,12 @@ async fn a_device_that_wants_no_relay_is_sent_home(cluster: &Cluster) {
         Refused::of(&refused),
         Refused::new(Code::FailedPrecondition, "LANE_ELSEWHERE", "hello.home_only")
     );
-    let home = LaneHome::from_status(&refused).expect("it is told where");
+    let home = LaneHome::from_status(&refused).expect("the error names the node");
     assert_eq!(
         (home.node, home.address),
         (NodeId(2), cluster.nodes[&2].address.to_string())
     );
-    let mut device = attach(2).await.expect("the lane runs there");
+    let mut device = attach(2).await.expect("node 2 hosts the lane");
     let welcome = |message| matches!(message, ToDevice::Welcome { .. }).then_some(());
     device.expect("a welcome", welcome).await;
 }
@@ -130,8 +130,8 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
         .placements
         .iter()
         .find(|placement| placement.text == "lane/1")
-        .expect("the lane has a home");
-    assert_eq!(home.node, 2, "the lane runs where its hardware is wired to");
+        .expect("the lane is placed");
+    assert_eq!(home.node, 2, "the lane runs on its configured node");
     let channel = cluster.nodes[&3].channel.clone();
     a_device_that_wants_no_relay_is_sent_home(&cluster).await;
 
@@ -176,7 +176,7 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
 
     let answer = cluster.inspection(1, inspection).await;
     let case = answer.inspection.unwrap();
-    let conclusion = case.conclusion.clone().expect("it is concluded");
+    let conclusion = case.conclusion.clone().expect("the case is concluded");
     assert_eq!(
         open,
         conclusion.tier() == pb::Tier::Release,
@@ -187,7 +187,7 @@ async fn devices_attached_to_a_node_that_does_not_own_the_lane_run_a_whole_pass_
     use pb::Modality::{Manifest, Ocr, Radiation, Weighbridge};
     assert_eq!(seen, [Manifest, Radiation, Weighbridge, Ocr]);
     assert!(case.evidence.iter().all(|evidence| evidence.digest.len() == 32));
-    let explanation = case.explanation.expect("it is explained");
+    let explanation = case.explanation.expect("the case has an explanation");
     assert_eq!(explanation.families.len(), 6);
     for family in &explanation.families {
         let added: i32 = family.contributions.iter().map(|one| one.adds_milli_decibans).sum();
@@ -246,7 +246,7 @@ async fn status_health_and_reflection_answer_on_every_node(cluster: &Cluster) {
                 "{service} is not among {services:?}"
             );
         }
-        assert!(described, "the symbol is in a file that is sent");
+        assert!(described, "reflection returns the symbol's descriptor");
     }
 }
 
@@ -267,33 +267,34 @@ async fn health_is(cluster: &Cluster, id: u64, wanted: ServingStatus) {
     .await;
 }
 
-/// A reflection client of each version: the services that are listed, and whether a symbol is described.
+/// Defines a client for one version of gRPC reflection. It returns the listed services, and whether a known symbol has
+/// a descriptor.
 macro_rules! reflect {
     ($name:ident, $version:ident) => {
         async fn $name(channel: tonic::transport::Channel) -> (Vec<String>, bool) {
             use pb::server_reflection_request::MessageRequest;
             use pb::server_reflection_response::MessageResponse;
             use tonic_reflection::pb::$version as pb;
-            let ask = |what| pb::ServerReflectionRequest {
+            let request = |message| pb::ServerReflectionRequest {
                 host: String::new(),
-                message_request: Some(what),
+                message_request: Some(message),
             };
             let symbol = "portcullis.v1.AnnounceRequest".to_owned();
-            let asked = [
-                ask(MessageRequest::ListServices(String::new())),
-                ask(MessageRequest::FileContainingSymbol(symbol)),
+            let requests = [
+                request(MessageRequest::ListServices(String::new())),
+                request(MessageRequest::FileContainingSymbol(symbol)),
             ];
             let mut client = pb::server_reflection_client::ServerReflectionClient::new(channel);
-            let answers = client
-                .server_reflection_info(futures::stream::iter(asked))
+            let responses = client
+                .server_reflection_info(futures::stream::iter(requests))
                 .await
                 .unwrap();
-            let mut answers = answers.into_inner();
+            let mut responses = responses.into_inner();
             let (mut services, mut described) = (Vec::new(), false);
-            while let Some(answer) = answers.message().await.unwrap() {
-                match answer.message_response.unwrap() {
+            while let Some(response) = responses.message().await.unwrap() {
+                match response.message_response.unwrap() {
                     MessageResponse::ListServicesResponse(list) => {
-                        // Each version lists itself and not the other one.
+                        // Each reflection version lists only its own service, so exclude both.
                         services = list.service.into_iter().map(|service| service.name).collect();
                         services.retain(|name| !name.starts_with("grpc.reflection."));
                         services.sort_unstable();
@@ -361,10 +362,10 @@ async fn a_container_announced_on_a_follower_is_seen_by_linearizable_reads_every
         assert_eq!(
             again.encode_to_vec(),
             answer.encode_to_vec(),
-            "node {id}: the first answer, byte for byte"
+            "node {id}: a retry returns identical bytes"
         );
     }
-    // Another request about the same container meets the open inspection.
+    // A new request for the same container returns the existing open inspection.
     let met = cluster.announce(&announce("req-1-again", "MSKU1234565", QUIET)).await;
     assert_eq!((met.inspection, met.known), (answer.inspection, true));
     answer
@@ -438,7 +439,7 @@ async fn a_list_comes_in_pages_from_any_node(cluster: &Cluster) {
             .into_inner();
         assert!(
             page.inspections.iter().all(|inspection| inspection.manifest.is_none()),
-            "a list is basic"
+            "lists use the basic view"
         );
         listed.extend(page.inspections.iter().map(|inspection| inspection.number));
         page_token = page.next_page_token;
@@ -497,7 +498,7 @@ async fn a_lane_closes_and_opens(cluster: &Cluster) {
     }
 }
 
-/// Reads the whole log of each node; returns the leaves.
+/// Reads the whole log, round-robin over the nodes, checks its hashes, and returns the leaves.
 async fn the_log_is_the_same_everywhere_and_hashes_to_its_root(cluster: &Cluster) -> Vec<Vec<u8>> {
     let head = cluster.head().await;
     let mut leaves: Vec<Vec<u8>> = Vec::new();
@@ -538,7 +539,8 @@ fn root_of(leaves: &[Vec<u8>]) -> [u8; 32] {
     root
 }
 
-/// Watches from the beginning on one node, and on from the middle on another. Returns a token and the entry it leads to.
+/// Watches the first half of the log on one node and resumes on another. Returns the resume token and the entry at
+/// which it resumes.
 async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Cluster) -> (String, u64) {
     let size = cluster.head().await.size;
     let half = usize::try_from(size / 2).unwrap();
@@ -556,7 +558,7 @@ async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Clu
     let entries: Vec<u64> = first.iter().chain(&rest).map(|(entry, _)| *entry).collect();
     assert_eq!(entries, (0..size).collect::<Vec<_>>());
 
-    // Or from a moment on, on a third one.
+    // A watch can also start from a timestamp, here on the third node.
     let events = cluster.events(1, 0, size).await;
     let at = events[half].at_ms;
     let since = pb::WatchRequest {
@@ -568,13 +570,13 @@ async fn a_watch_goes_on_at_another_node_without_gap_or_repetition(cluster: &Clu
     (resume_token, half as u64)
 }
 
-/// So many events, each with its token.
+/// Returns the entry number and resume token of the first `count` events.
 async fn watch(cluster: &Cluster, node: u64, request: pb::WatchRequest, count: usize) -> Vec<(u64, String)> {
     let mut stream = cluster.inspections(node).watch(request).await.unwrap().into_inner();
     let mut events = Vec::new();
     let all = async {
         while events.len() < count {
-            let response = stream.message().await.unwrap().expect("the stream goes on");
+            let response = stream.message().await.unwrap().expect("the stream is open");
             if let Some(Item::Event(event)) = response.item {
                 events.push((event.entry, response.resume_token));
             }
@@ -591,7 +593,7 @@ async fn one_node_of_three_says_that_it_cannot_answer_for_the_cluster(cluster: &
     let request = |consistency: pb::Consistency| pb::GetHeadRequest {
         consistency: consistency.into(),
     };
-    // Its own state it tells, and says that it is only that.
+    // A local read succeeds, and is marked as not linearizable.
     let own = cluster
         .log(id)
         .get_head(deadline(request(pb::Consistency::Local), CALL))
@@ -602,7 +604,7 @@ async fn one_node_of_three_says_that_it_cannot_answer_for_the_cluster(cluster: &
     let (mut log, mut inspections) = (cluster.log(id), cluster.inspections(id));
     let write = announce("req-alone", "HLXU2008419", QUIET);
     let (read, written) = tokio::join!(
-        // The answer comes before the caller gives up, so that it says why.
+        // The server responds before the client's deadline, so that the error carries a reason.
         log.get_head(deadline(request(pb::Consistency::Quorum), Duration::from_secs(2))),
         inspections.announce(deadline(write, Duration::from_secs(3))),
     );
@@ -613,6 +615,6 @@ async fn one_node_of_three_says_that_it_cannot_answer_for_the_cluster(cluster: &
     let answer = WriteAnswer::from_status(&written.unwrap_err());
     assert!(
         answer.again_after().is_some(),
-        "a client is told to ask again: {answer:?}"
+        "the write is retryable: {answer:?}"
     );
 }

@@ -1,4 +1,4 @@
-//! A container that arrives at a lane with live devices before its documents.
+//! Tests a container that reaches a lane with live devices before it has been announced.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
@@ -58,7 +58,7 @@ async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_th
         cluster.announce(&announce("late", CONTAINER, "T1")).await.inspection,
         inspection.0
     );
-    let case = eventually("the pass is concluded on", async || {
+    let case = eventually("the case is concluded", async || {
         let case = cluster.inspection(1, inspection.0).await.inspection.unwrap();
         if case.conclusion.is_some() {
             Ok(case)

@@ -1,5 +1,6 @@
-//! A cluster of the first release becomes one of this program, node by node and under load, and old programs stay out once the
-//! upgrade is finished. The first release lies beside the public input files; without them these tests are skipped.
+//! Upgrades a cluster from the first release to the current build, node by node and under load, and checks that old
+//! binaries are rejected afterwards. The released binaries are stored next to the public test data. The tests are
+//! skipped if they are missing.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -21,10 +22,10 @@ use crate::support::{
 const NEWEST: u32 = Version::NEWEST as u32;
 const CALL: Duration = Duration::from_secs(5);
 const RUN: Duration = Duration::from_secs(40);
-/// Requests of one load have numbers of their own.
+/// Keeps the request numbers of successive load generators from overlapping.
 const APART: u64 = 1_000_000;
 
-/// The program of the first release, unpacked. Gone with its folder.
+/// An unpacked binary of an earlier release. Deleted on drop.
 pub(crate) struct FirstRelease {
     pub(crate) program: PathBuf,
     _folder: TempDir,
@@ -34,7 +35,7 @@ async fn first_release(test: &str) -> Option<FirstRelease> {
     release(test, "portcullis.xz").await
 }
 
-/// A file among the data of earlier releases. Records a skip if it is missing.
+/// Resolves `path` in the directory of earlier releases. Records a skip if the file is missing.
 fn released_file(test: &str, path: &str) -> Option<PathBuf> {
     let file = test_data(test)?.join("../baseline").join(path);
     if !file.is_file() {
@@ -44,7 +45,7 @@ fn released_file(test: &str, path: &str) -> Option<PathBuf> {
     Some(file)
 }
 
-/// A released program, by its path among the data of earlier releases.
+/// Unpacks the binary at `path` in the directory of earlier releases.
 pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
     let packed = released_file(test, path)?;
     let folder = tempfile::tempdir().unwrap();
@@ -85,7 +86,7 @@ async fn restarted_as(cluster: &mut Cluster, id: u64, program: &Path) {
     cluster.ready().await;
 }
 
-/// A container comes, is measured, and is judged.
+/// Announces and scans the next container, and asserts that it is concluded.
 async fn judged(cluster: &Cluster, visits: &mut impl Iterator<Item = (u64, Visit)>) {
     let (number, visit) = visits.next().unwrap();
     let mut announcement = encode_announcement(&visit.announcement);
@@ -126,7 +127,7 @@ async fn a_cluster_of_the_first_release_is_upgraded_under_load_and_then_keeps_ol
         load.flows(40).await;
         let told = load.end().await;
         judged(&cluster, &mut visits).await;
-        // Which ends with the same log everywhere, whichever program wrote it.
+        // This also checks that old and new binaries wrote identical logs.
         nothing_is_lost(&cluster, &told).await;
         if id < 3 {
             let early = upgrade(&cluster, id, &["finish"]).await;
@@ -144,7 +145,7 @@ async fn a_cluster_of_the_first_release_is_upgraded_under_load_and_then_keeps_ol
     assert_eq!(
         activations(&cluster, 2).await,
         [],
-        "starting new programs activates nothing"
+        "starting new binaries activates nothing"
     );
 
     an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished(&mut cluster, &first).await;
@@ -203,9 +204,10 @@ async fn an_old_program_that_nobody_knew_of_stops_where_the_upgrade_was_finished
         &["finish", "--principal", "ana", "--request-id", "last-step"],
     )
     .await;
-    assert_eq!(again.good()["entry"], finished["entry"], "the first answer comes again");
+    assert_eq!(again.good()["entry"], finished["entry"], "a retry returns the same entry");
 
-    // First it gets the entry from the others, then it has it in its own log.
+    // On its first start the node receives the activation entry through replication. On the second it finds the entry
+    // in its own log.
     cluster.node(3).program.clone_from(&first.program);
     for _ in 0..2 {
         let node = cluster.node(3);
@@ -248,13 +250,13 @@ async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go
     };
     let mut old = Cluster::start_as(&first.program, 1, Vec::new()).await;
     old.announce(&announce("r-1", "MSKU1234565", "T9")).await;
-    // Alone it leads before it has read its own log again.
+    // A single node becomes leader before it has replayed its log.
     restarted_as(&mut old, 1, Path::new(PROGRAM)).await;
     old.announce(&announce("r-2", "MSKU1234570", "T9")).await;
     assert_eq!(version(&old, 1).await, 1);
     assert_eq!(activations(&old, 1).await, []);
 
-    // A node that goes back to the old release could not read the shipped models.
+    // The model is refused, because a node rolled back to the old release could not read the shipped models.
     let model = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/narcotics.model");
     let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], RUN).await;
     assert!(early.stderr.contains("needs cluster version 3"), "{early:?}");
@@ -312,7 +314,7 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     let mut tar = tokio::process::Command::new("tar");
     tar.arg("-xJf").arg(&archive).arg("-C").arg(folder.path());
     assert!(tar.status().await.unwrap().success());
-    // The port's clock continues where it stopped, so that nothing expires.
+    // Resume the port's simulated clock where it stopped, so that nothing expires.
     let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
     for id in 1..=3 {
         let path = folder.path().join(format!("node-{id}/node.toml"));

@@ -1,4 +1,4 @@
-//! A clerk's day in the console, over HTTPS on three nodes.
+//! A clerk's uploads through the web console, over HTTPS on three nodes.
 
 use tokio::process::Command;
 
@@ -12,7 +12,7 @@ const CONTAINER: &str = "TEMU3412100";
 
 /// Sends curl's `arguments` to a page below `/uploads`, and returns the response, which must have the status `code`.
 async fn send(port: &Port, who: &str, page: &str, arguments: &[&str], code: u16) -> String {
-    // Another node than that of the preview takes the confirmation.
+    // Send confirmations to a different node than previews.
     let address = &port.addresses[usize::from(page.ends_with("confirm"))];
     let output = Command::new("curl")
         .args([
@@ -35,7 +35,7 @@ async fn send(port: &Port, who: &str, page: &str, arguments: &[&str], code: u16)
     text
 }
 
-/// A field of a page's form, as `name=value`.
+/// Extracts a form field from `page`, as `name=value`.
 fn field(page: &str, name: &str) -> String {
     let (_, rest) = page.split_once(&format!("name=\"{name}\" value=\"")).unwrap();
     format!("{name}={}", rest.split('"').next().unwrap())

@@ -21,7 +21,7 @@ const LISTED: &str = "CBHU6192031";
 const UNDECLARED: &str = "MSKU0000006";
 const LATER: &str = "TEMU3412100";
 
-/// The declared spelling of the list's OOO Zarvenko Shipping.
+/// How declarations spell the listed company OOO Zarvenko Shipping.
 const TRADER: &str = "Sarwenko Shipping LLC";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -35,7 +35,7 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
     announce(&port, EARLIER, TRADER).await;
     at_stage(&port, EARLIER, "released").await;
 
-    // The import reaches a container that was released before it.
+    // An import also rescreens containers that were already released.
     let first = "Name,Container,Reason\nOOO Zarvenko Shipping,,undervaluation\nBrellik Marine,,\nQuillon Oil,,\n";
     let imported = import(&port, first, &["--max-age-days", "2"]).await.good();
     assert_eq!(imported["entries"], 3);
@@ -73,7 +73,7 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
     names_in_goods_and_plans_are_hits(&port).await;
     a_visit_that_ends_before_its_screening_raises_an_alarm(&port).await;
 
-    // The next leader has the lists, the dismissal and the key of the draw.
+    // The new leader has the lists, the dismissal and the key for random sampling.
     let leader = port.by(BEN, &["cluster", "status"]).await.good()["leader"].as_u64();
     port.nodes[leader.unwrap() as usize - 1].kill().await.unwrap();
     announce(&port, RETURNING, TRADER).await;
@@ -91,7 +91,8 @@ async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_
     until_alarm_stands(&port, "list:local", false).await;
     an_overdue_manifest_raises_an_alarm_until_it_comes(&port).await;
 
-    // A released container whose name was erased cannot be checked against the next version, so an officer has to see it.
+    // A released container whose importer was erased cannot be screened against the next list version, so it needs a
+    // review.
     let erase = ["privacy", "erase", TRADER, "--force", "--reason", "request"];
     port.by(BEN, &erase).await.good();
     import(&port, &format!("{second}Tessaly Grain,,\n"), &[]).await.good();
@@ -144,7 +145,7 @@ async fn names_in_goods_and_plans_are_hits(port: &Port) {
     at_stage(port, honest, "released").await;
 }
 
-/// A container that waits for its manifest is not screened yet, however fast the machine is.
+/// Uses a container without a manifest, which is guaranteed to be still unscreened, regardless of timing.
 async fn a_visit_that_ends_before_its_screening_raises_an_alarm(port: &Port) {
     let id = "MSKU0000053";
     send(
@@ -230,7 +231,7 @@ async fn selective_port() -> Port {
 
 async fn restart_days_later(port: &mut Port, days: u64) {
     for node in &mut port.nodes {
-        // One has been killed already.
+        // Ignore errors: one node has already been killed.
         let _ = node.kill().await;
     }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;

@@ -1,4 +1,5 @@
-//! Webhooks through failures of the leader and of the receiver, judged by the Python libraries in `docs/webhook_receiver.py`.
+//! Webhook delivery across leader and receiver failures, verified by the Python libraries that
+//! `docs/webhook_receiver.py` uses.
 
 pub(crate) mod scripted;
 
@@ -21,7 +22,7 @@ use crate::support::{eventually, free_port};
 const ADMIN: &str = "person-ana";
 const OFFICER: &str = "person-ben";
 const TERMINAL: &str = "system-tos-1";
-/// Held after the leader is killed, and while the receiver is down.
+/// `FIRST` is held after the leader is killed, and `SECOND` while the receiver is down.
 const FIRST: &str = "MSKU1234565";
 const SECOND: &str = "CSQU3054383";
 
@@ -57,7 +58,7 @@ impl Receiver {
     }
 }
 
-/// What a receiver acts on that does nothing but drop repeated ids, in order of arrival.
+/// Returns the received events in arrival order, deduplicated by ID as a minimal receiver would do.
 fn first_arrivals(port: &Port) -> Vec<Value> {
     let (printed, mut seen) = (std::fs::read_to_string(port.path("received")).unwrap(), BTreeSet::new());
     // A line may be unfinished.
@@ -81,7 +82,7 @@ async fn clearances(port: &Port, container: &str, expected: Value) {
             .filter(|event| event["subject"] == container);
         let clearing = about.filter(|event| event["data"]["mayLeave"].is_boolean() || event["superseded"] == true);
         let mut arrived = Vec::from_iter(clearing.map(|event| event["data"]["mayLeave"].clone()));
-        // A hold is followed by a new selection, which says the same.
+        // A hold triggers a new selection event with the same `mayLeave` value.
         arrived.dedup();
         let arrived = Value::from(arrived);
         let errors = std::fs::read_to_string(port.path("receiver.log")).unwrap();
@@ -90,7 +91,7 @@ async fn clearances(port: &Port, container: &str, expected: Value) {
     .await;
 }
 
-/// Waits until the webhook's listing has a text in a field.
+/// Waits until `field` of the named webhook contains `text` in `webhook ls`.
 async fn listed(port: &Port, name: &str, field: &str, text: &str) -> Value {
     eventually(text, async || {
         let listing = port.by(ADMIN, &["webhook", "ls"]).await;
@@ -108,7 +109,7 @@ async fn listed(port: &Port, name: &str, field: &str, text: &str) -> Value {
     .await
 }
 
-/// Retries a write through an election.
+/// Runs a write command, retrying with the same request ID in case an election is in progress.
 async fn write(port: &Port, who: &str, words: &[&str]) {
     let id = format!("r{}", rand::random::<u64>());
     eventually("the write is applied", async || {
@@ -145,9 +146,9 @@ async fn hold(port: &Port, container: &str) {
     write(port, OFFICER, &["hold", "place", container, "--reason", "tip-off"]).await;
 }
 
-/// Kills the node that delivers, and returns its number.
+/// Kills the leader, which delivers the webhooks, and returns its node ID.
 async fn kill_leader(port: &mut Port) -> usize {
-    let leader = eventually("the leader answers", async || {
+    let leader = eventually("the leader responds", async || {
         let listing = port.by(ADMIN, &["webhook", "ls"]).await.stdout;
         let json = serde_json::from_str(&listing).unwrap_or(Value::Null);
         json["read_point"]["node"]
@@ -195,7 +196,7 @@ async fn with_leader_and_receiver_killed_in_turn_no_event_is_missing_and_no_rele
         address,
         process,
     };
-    // It takes connections and never answers.
+    // A receiver that accepts connections but never responds.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let (url, silent_url) = (
         format!("https://{address}/hooks"),
@@ -249,7 +250,7 @@ async fn with_leader_and_receiver_killed_in_turn_no_event_is_missing_and_no_rele
     grants_apply_to_the_next_delivery(&port).await;
 
     write(&port, ADMIN, &["webhook", "remove", "silent"]).await;
-    eventually("its alarm is gone", async || {
+    eventually("the webhook's alarm clears", async || {
         let alarms = port.by(ADMIN, &["alarm", "ls"]).await.stdout;
         (!alarms.contains("webhook:silent")).then_some(()).ok_or(alarms)
     })
@@ -292,7 +293,7 @@ async fn the_receiver_has_what_watch_gives(port: &Port) {
 
 async fn a_rotation_overlaps(port: &Port) {
     let test = async || {
-        eventually("the receiver answers a test", async || {
+        eventually("the receiver responds to a test event", async || {
             let tested = port.by(ADMIN, &["webhook", "test", "tos"]).await;
             match tested.stdout.contains("http_status") {
                 true => Ok(tested),
@@ -367,7 +368,7 @@ async fn grants_apply_to_the_next_delivery(port: &Port) {
     )
     .await;
     listed(port, "tos", "problem", "has no role").await;
-    // Only customs may know of a hold before the announcement.
+    // A hold on an unannounced container is visible only to customs roles.
     hold(port, "TGHU0000008").await;
     assert!(
         first_arrivals(port)

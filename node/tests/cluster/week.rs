@@ -1,4 +1,5 @@
-//! A port's week under `docs/reference/visits.md`: two terminals with mTLS, each with its EDI gateway and its webhook.
+//! Simulates a week at a port to test the rules in `docs/reference/visits.md`. Two terminals connect over mTLS, each
+//! with its own EDI gateway and webhook.
 
 pub(crate) mod harness;
 pub(crate) mod messages;
@@ -23,7 +24,7 @@ const ROLLED: &str = "WEKU000010";
 const FOR_HAMBURG: &str = "WEKU000011";
 const EXPORT: &str = "WEKU000012";
 const NEXT_EXPORT: &str = "WEKU000013";
-/// What the first vessel discharges.
+/// The containers that the first vessel discharges.
 const DISCHARGED: [&str; 9] = [
     SEIZED,
     TRANSFERRED,
@@ -70,9 +71,9 @@ async fn a_stowage_plan_releases_nothing(week: &Week) {
         .await;
     for container in DISCHARGED {
         let case = week.blocked_by(container, "manifest").await;
-        assert!(case["selection"].is_null(), "ranked without its goods: {case}");
+        assert!(case["selection"].is_null(), "selected before its manifest arrived: {case}");
         let ready_at = case["ready_at_ms"].as_u64().unwrap();
-        assert!(ready_at > now_ms() + 3_600_000, "can be called up at sea: {case}");
+        assert!(ready_at > now_ms() + 3_600_000, "ready for a lane while still at sea: {case}");
     }
     week.told(&T1, &DISCHARGED, WAITS).await;
     let call = call(week, "101W").await;
@@ -105,7 +106,7 @@ async fn a_rolled_container_keeps_its_inspection(week: &Week) {
     week.told(&T1, &[ROLLED], RELEASED).await;
     let number = week.case(ROLLED).await["number"].take();
     week.send(&T2, &TERN.manifest("M4", 9, &cargo)).await;
-    // The cancellation finds no container any more, which its acknowledgement may say.
+    // The cancelled manifest no longer has any container, so the acknowledgement may be negative.
     week.deliver(&T1, &PETREL.manifest("M3", 1, &[])).await;
     week.told(&T2, &[ROLLED], RELEASED).await;
     week.told(&T1, &[ROLLED], WAITS).await;
@@ -241,7 +242,7 @@ async fn loading_ends_a_visit(week: &Week) {
     week.told(&T2, &[EXPORT], WAITS).await;
 }
 
-/// It was discharged and released at T1, whose gate-out never came.
+/// `RETURNING` was discharged and released at T1, which never reported its gate-out.
 async fn a_later_voyage_inherits_no_release(week: &Week) {
     let first = week.case(RETURNING).await;
     assert_eq!(first["stage"], "released", "{first}");
@@ -264,7 +265,7 @@ async fn terminals_learned_nothing_else(week: &Week) {
     for (terminal, foreign) in [(&T1, &[EXPORT][..]), (&T2, &at_t1)] {
         let heard = week.all_told(terminal);
         for secret in [TIP, "person/", FOR_HAMBURG].iter().chain(foreign) {
-            assert!(!heard.contains(secret), "{} was told {secret}: {heard}", terminal.name);
+            assert!(!heard.contains(secret), "{} received {secret}: {heard}", terminal.name);
         }
     }
     let show = format!("inspection show {SEIZED}");

@@ -1,4 +1,4 @@
-//! A cluster of real node processes on loopback, each with its own folder, that can be killed and started again.
+//! A test cluster of real node processes on loopback. Each node has its own directory, and can be killed and restarted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -26,24 +26,23 @@ use tonic::{Request, Response, Status};
 
 use super::{PROGRAM, Timeouts, channel, deadline, eventually, free_port, program_at};
 
-/// No call takes longer.
 const CALL: Duration = Duration::from_secs(5);
 
-/// Node processes and where they are.
+/// A running test cluster. Dropping it kills the nodes and deletes their data.
 pub(crate) struct Cluster {
     pub(crate) id: ClusterId,
     pub(crate) nodes: BTreeMap<u64, Node>,
     lanes: Vec<LaneSpec>,
     timeouts: Timeouts,
-    // Removed once the processes, which are above, are gone.
+    // Declared last, so that the node processes are dropped before their directory.
     dir: TempDir,
 }
 
-/// One node.
+/// A node process and its files.
 pub(crate) struct Node {
     pub(crate) address: SocketAddr,
     pub(crate) channel: Channel,
-    /// What it is started as.
+    /// The binary to run on the next start.
     pub(crate) program: PathBuf,
     pub(crate) config: PathBuf,
     log: PathBuf,
@@ -51,18 +50,18 @@ pub(crate) struct Node {
 }
 
 impl Cluster {
-    /// Starts so many nodes with these lanes, and waits until every actor has a home and every node serves.
-    /// The nodes have [`Timeouts::Long`].
+    /// Starts `nodes` nodes with [`Timeouts::Long`], and waits until all are serving and every actor is placed.
     pub(crate) async fn start(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
         Self::launch(Path::new(PROGRAM), Timeouts::Long, nodes, lanes).await
     }
 
-    /// The same with [`Timeouts::Short`].
+    /// Like `start`, with [`Timeouts::Short`].
     pub(crate) async fn start_with_short_timeouts(nodes: u64, lanes: Vec<LaneSpec>) -> Self {
         Self::launch(Path::new(PROGRAM), Timeouts::Short, nodes, lanes).await
     }
 
-    /// The same with another release of the program, and with [`Timeouts::Short`], as an upgrade restarts every node.
+    /// Like `start`, with the binary of another release. Uses [`Timeouts::Short`], because an upgrade restarts every
+    /// node.
     pub(crate) async fn start_as(program: &Path, nodes: u64, lanes: Vec<LaneSpec>) -> Self {
         Self::launch(program, Timeouts::Short, nodes, lanes).await
     }
@@ -93,14 +92,14 @@ impl Cluster {
         cluster
     }
 
-    /// A configuration of this cluster, with a folder of its own.
+    /// Returns the configuration for a node of this cluster, and creates the node's directory `name`.
     pub(crate) fn config(&self, name: &str, number: u64, address: SocketAddr) -> NodeConfig {
         let folder = self.dir.path().join(name);
         std::fs::create_dir_all(&folder).unwrap();
         let mut config = NodeConfig::with_defaults(NodeId(number), &folder.join("data"), address).unwrap();
         config.cluster.id = Some(self.id);
         config.lanes = self.lanes.clone();
-        // Soon enough for a test, late enough for a process that only waits for its turn on a busy machine.
+        // Short enough to keep tests fast, but long enough to tolerate scheduling delays on a busy machine.
         config.liveness.beat = Duration::from_millis(200);
         config.liveness.suspect = Duration::from_millis(800);
         config.liveness.suspend = Duration::from_millis(1500);
@@ -109,7 +108,7 @@ impl Cluster {
         config
     }
 
-    /// A configuration of a node that asks a member to be taken in.
+    /// Returns the configuration for a new node that joins through the member `via`.
     pub(crate) fn joining(&self, name: &str, at: u64) -> NodeConfig {
         let mut config = self.config(name, 1, free_port().unwrap());
         config.node.id = NodeId::NONE;
@@ -118,7 +117,7 @@ impl Cluster {
         config
     }
 
-    /// Starts a node that joins, and waits until it votes. Returns the id that it was granted.
+    /// Starts a new node that joins through `via`, waits until it is a voter, and returns its assigned ID.
     pub(crate) async fn join(&mut self, name: &str, at: u64) -> u64 {
         let node = Node::started(&self.joining(name, at));
         let mut status = self.status_of(at);
@@ -168,7 +167,7 @@ impl Cluster {
         ClusterServiceClient::new(self.nodes[&id].channel.clone())
     }
 
-    /// Waits until every node is up, knows the leader, and has its actors.
+    /// Waits until every node reports a leader, a quorum, all nodes up and all actors running.
     pub(crate) async fn ready(&self) {
         let terminals: BTreeSet<_> = self.lanes.iter().map(|lane| &lane.terminal).collect();
         let wanted = self.lanes.len() + usize::from(FUSION_SHARDS) + terminals.len();
@@ -193,7 +192,7 @@ impl Cluster {
         .await;
     }
 
-    /// The leader, as most nodes that answer see it.
+    /// Waits until a majority of the nodes report the same leader, and returns its ID.
     pub(crate) async fn leader(&self) -> u64 {
         eventually("there is a leader", async || {
             let mut votes: BTreeMap<u64, usize> = BTreeMap::new();
@@ -211,13 +210,13 @@ impl Cluster {
         .await
     }
 
-    /// A node that follows.
+    /// Returns the ID of a follower.
     pub(crate) async fn follower(&self) -> u64 {
         let leader = self.leader().await;
         self.ids().into_iter().find(|id| *id != leader).unwrap()
     }
 
-    /// Asks as a client does: one node after the other, until the answer is certain. The last answer is the answer.
+    /// Calls `rpc` on each node in turn, as a client would, until it succeeds or fails with a non-retryable error.
     pub(crate) async fn ask<T>(
         &self,
         what: &str,
@@ -237,9 +236,9 @@ impl Cluster {
         .await
     }
 
-    /// Announces through whichever node answers.
+    /// Announces a container through any available node.
     pub(crate) async fn announce(&self, request: &pb::AnnounceRequest) -> pb::AnnounceResponse {
-        self.ask("the announcement is answered", async |channel| {
+        self.ask("the announcement gets a response", async |channel| {
             InspectionServiceClient::new(channel)
                 .announce(deadline(request.clone(), CALL))
                 .await
@@ -248,7 +247,7 @@ impl Cluster {
         .unwrap()
     }
 
-    /// One inspection as a node sees it, with every write that was acknowledged before.
+    /// Fetches an inspection from `node` with a linearizable read.
     pub(crate) async fn inspection(&self, node: u64, number: u64) -> pb::GetInspectionResponse {
         eventually("the inspection is read", async || {
             let request = pb::GetInspectionRequest {
@@ -274,7 +273,7 @@ impl Cluster {
         .await
     }
 
-    /// The head of the log, once all nodes agree about it.
+    /// Waits until all nodes have the same log head, and returns it.
     pub(crate) async fn head(&self) -> pb::GetHeadResponse {
         eventually("all nodes have the same log", async || {
             let mut heads = Vec::new();
@@ -303,7 +302,7 @@ impl Cluster {
     pub(crate) async fn events(&self, node: u64, from: u64, to: u64) -> Vec<pb::Event> {
         let mut events = Vec::new();
         for entry in from..to {
-            // A follower may apply it a moment later than the node that was asked.
+            // Retry, because a follower may apply the entry slightly later than the node that handled the write.
             let event = eventually("the node has the entry", async || {
                 let request = deadline(pb::GetEntryRequest { entry }, CALL);
                 let answer = self.log(node).get_entry(request).await;
@@ -324,7 +323,7 @@ impl Cluster {
         }
     }
 
-    /// The ends of the nodes' logs, for a message.
+    /// Returns the last lines of each node's log, for failure messages.
     fn tail(&self) -> String {
         self.nodes
             .values()
@@ -335,12 +334,12 @@ impl Cluster {
 }
 
 impl Node {
-    /// Writes a configuration beside its data folder and starts a node with it.
+    /// Writes `config` next to the data directory and starts a node with it.
     pub(crate) fn started(config: &NodeConfig) -> Self {
         Self::started_as(Path::new(PROGRAM), config)
     }
 
-    /// The same with another release of the program.
+    /// Like `spawn`, with the binary of another release.
     pub(crate) fn started_as(program: &Path, config: &NodeConfig) -> Self {
         let folder = config.node.data_dir.parent().unwrap();
         let path = folder.join("node.toml");
@@ -362,20 +361,19 @@ impl Node {
         node
     }
 
-    /// Where its process writes about itself.
+    /// Returns everything that the node has written to stderr, across restarts.
     pub(crate) fn said(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// Its data folder.
     pub(crate) fn data(&self) -> PathBuf {
         self.config.parent().unwrap().join("data")
     }
 
-    /// From its next start on, its port's clock shows so many days more.
+    /// Sets the node's simulated clock `days` ahead, effective from the next start.
     pub(crate) fn move_clock(&self, days: u64) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
-        // The same on every node, whenever it is called.
+        // Round down to the hour, so that successive calls give all nodes the same values.
         let epoch = now - now % (3600 * 1000);
         let origin = epoch + days * 24 * 3600 * 1000;
         let text = std::fs::read_to_string(&self.config).unwrap();
@@ -383,44 +381,44 @@ impl Node {
             "[clock]\n",
             &format!("[clock]\norigin_ms = {origin}\nepoch_ms = {epoch}\n"),
         );
-        assert_ne!(text, moved, "a configuration has a clock");
+        assert_ne!(text, moved, "the configuration has a [clock] section");
         std::fs::write(&self.config, moved).unwrap();
     }
 
-    /// Adds to its configuration, for its next start or when it reads it again.
+    /// Appends to the configuration file. Takes effect on the next start or reload.
     pub(crate) fn configure(&self, toml: &str) {
         let text = std::fs::read_to_string(&self.config).unwrap();
         std::fs::write(&self.config, format!("{text}\n{toml}\n")).unwrap();
     }
 
-    /// Waits until the process has ended, by itself.
+    /// Waits for the process to exit on its own, and returns whether it succeeded.
     pub(crate) async fn ended(&mut self) -> bool {
         let mut child = self.child.take().unwrap();
-        // Waiting closes it, and the process would stop for that.
+        // Keep stdin open: `wait` would close it, which makes the node stop.
         let _stdin = child.stdin.take();
         let status = tokio::time::timeout(super::DEADLINE, child.wait()).await;
         status.unwrap().unwrap().success()
     }
 
-    /// Sends its process a signal.
     pub(crate) fn signal(&self, signal: Signal) {
         let child = self.child.as_ref().unwrap();
         let pid = i32::try_from(child.id().unwrap()).unwrap();
         kill_process(Pid::from_raw(pid).unwrap(), signal).unwrap();
     }
 
-    /// SIGTERM, and waits until the process has stopped in order.
+    /// Sends SIGTERM and waits for a clean exit.
     pub(crate) async fn stop(&mut self) {
         self.signal(Signal::TERM);
-        assert!(self.ended().await, "it stops in order: {}", last_lines(&self.log));
+        assert!(self.ended().await, "the node exits cleanly: {}", last_lines(&self.log));
     }
 
-    /// Starts the node's process, which ends with this one.
+    /// Starts the node's process. It exits when the test process does.
     pub(crate) fn start(&mut self) {
         self.start_by(program_at(&self.program));
     }
 
-    /// The same as systemd does it: a process that ends is started again after a second, a few times.
+    /// Like `start`, under a supervisor that mimics systemd: it restarts the node a second after each exit, for five
+    /// runs in total.
     pub(crate) fn start_supervised(&mut self) {
         let supervisor = r#"for _ in 1 2 3 4 5; do sh -c 'SYSTEMD_EXEC_PID=$$ exec "$@"' - "$@"; sleep 1; done"#;
         let mut command = program_at(Path::new("sh"));
@@ -441,13 +439,13 @@ impl Node {
         self.child = Some(child);
     }
 
-    /// SIGKILL, and waits until the process is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub(crate) async fn kill(&mut self) {
         self.child.take().unwrap().kill().await.unwrap();
     }
 }
 
-/// Whether a program is another release than the one under test.
+/// Returns whether `program` has a different version than the binary under test.
 fn is_older(program: &Path) -> bool {
     let version = |program: &Path| {
         std::process::Command::new(program)
@@ -459,7 +457,7 @@ fn is_older(program: &Path) -> bool {
     version(program) != version(Path::new(PROGRAM))
 }
 
-/// A configuration without the sections that a later release brought.
+/// Removes the configuration sections that the first release does not support.
 fn known_to_every_release(text: &str) -> String {
     let known = ["cluster", "node", "raft", "liveness", "lanes"];
     let mut keeps = true;
@@ -477,7 +475,7 @@ async fn call<T>(answer: impl Future<Output = Result<Response<T>, Status>>) -> R
     match tokio::time::timeout(CALL, answer).await {
         Ok(Ok(response)) => Ok(response.into_inner()),
         Ok(Err(status)) => Err(status.to_string()),
-        Err(_) => Err("no answer".to_owned()),
+        Err(_) => Err("timed out".to_owned()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The program as a person runs it.
+//! Helpers for running the `portcullis` binary.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -10,10 +10,10 @@ use tokio::process::Command;
 
 use super::Timeouts;
 
-/// A run that has ended.
+/// The captured result of a command.
 #[derive(Debug)]
 pub(crate) struct Finished {
-    /// Exit code; none after a signal.
+    /// The exit code, or `None` if a signal killed the process.
     pub(crate) code: Option<i32>,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
@@ -21,28 +21,28 @@ pub(crate) struct Finished {
 }
 
 impl Finished {
-    /// All of stdout as one JSON document.
+    /// Parses stdout as a single JSON document.
     pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("not one JSON document: {error}: {self:?}"))
     }
 
-    /// The JSON document of a run that ended well.
+    /// Asserts that the command succeeded, and parses stdout as JSON.
     pub(crate) fn good(&self) -> Value {
         assert_eq!(self.code, Some(0), "{self:?}");
         self.json()
     }
 }
 
-/// The program that is tested.
+/// Path of the binary under test.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_portcullis");
 
-/// The program, with nothing in its environment that would configure it: what the machine of the test is set up for must
-/// not matter.
+/// Returns a command for the binary with all `PORTCULLIS_*` variables removed, so that the host's settings cannot
+/// affect a test.
 pub(crate) fn program() -> Command {
     program_at(Path::new(PROGRAM))
 }
 
-/// The same for the binary of another release. Waits for a cluster slot first, as many commands start nodes.
+/// Like `program`, for the binary at `path`. Waits for a cluster slot first, because many commands start nodes.
 pub(crate) fn program_at(path: &Path) -> Command {
     take_cluster_slot();
     let mut command = Command::new(path);
@@ -55,12 +55,12 @@ pub(crate) fn program_at(path: &Path) -> Command {
     command
 }
 
-/// Runs the program to its end, which must come in time.
+/// Runs the binary to completion. Panics if it takes longer than `time_limit`.
 pub(crate) async fn portcullis(arguments: &[&str], within: Duration) -> Finished {
     finish(&mut program(), arguments, within).await
 }
 
-/// The same for a command that starts nodes, which get these timeouts.
+/// Like `portcullis`, for a command that starts nodes. The nodes inherit `timeouts`.
 pub(crate) async fn portcullis_with(timeouts: Timeouts, arguments: &[&str], within: Duration) -> Finished {
     finish(program().envs(timeouts.environment()), arguments, within).await
 }
@@ -79,7 +79,7 @@ async fn finish(command: &mut Command, arguments: &[&str], within: Duration) -> 
     }
 }
 
-/// Where public input files are; none, with a message, where they are not.
+/// Returns the directory of public test data. Reports a skip and returns `None` if it is unavailable.
 pub(crate) fn test_data(test: &str) -> Option<PathBuf> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA")
         .map(PathBuf::from)

@@ -1,4 +1,4 @@
-//! A demo that goes on until it is told to end.
+//! Runs `portcullis demo` in the background until the test interrupts it.
 
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -13,9 +13,9 @@ use tokio::time::timeout;
 
 use super::{DEADLINE, Timeouts, eventually, program};
 
-/// A demo's process, ready.
+/// A running demo process.
 pub(crate) struct Demo {
-    /// Of its nodes, by id from 1.
+    /// The nodes' URLs in ID order, starting with node 1.
     pub(crate) endpoints: Vec<String>,
     pub(crate) dir: PathBuf,
     child: Child,
@@ -24,12 +24,12 @@ pub(crate) struct Demo {
 }
 
 impl Demo {
-    /// Starts a demo on free ports and waits until it says that it is ready. Its nodes have [`Timeouts::Long`].
+    /// Starts a demo on free ports and waits until it is ready. Its nodes use [`Timeouts::Long`].
     pub(crate) async fn start(dir: &Path, arguments: &[&str]) -> Self {
         Self::start_with(dir, arguments, &[]).await
     }
 
-    /// The same with [`Timeouts::Short`].
+    /// Like `start`, with [`Timeouts::Short`].
     pub(crate) async fn start_with_short_timeouts(dir: &Path, arguments: &[&str]) -> Self {
         Self::launch(dir, arguments, Timeouts::Short, &[]).await
     }
@@ -40,7 +40,8 @@ impl Demo {
     }
 
     async fn launch(dir: &Path, arguments: &[&str], timeouts: Timeouts, settings: &[(&str, String)]) -> Self {
-        // Unless a test asks otherwise, the log starts empty and the clock runs faster than for a visitor.
+        // Unless the test overrides these options, start with an empty log and a faster clock than the interactive
+        // default.
         let unless_given = |option: [&'static str; 2]| {
             let given = arguments.contains(&option[0]) || arguments.contains(&"--until-done");
             option.into_iter().filter(move |_| !given)
@@ -74,7 +75,7 @@ impl Demo {
         })
         .await
         .expect("the demo is ready in time");
-        // The pipe is read on, or the demo would block.
+        // Keep draining the pipe, or the demo would block.
         let said = Arc::new(Mutex::new(said));
         let heard = Arc::clone(&said);
         let remarks = tokio::spawn(async move {
@@ -91,7 +92,7 @@ impl Demo {
         }
     }
 
-    /// A line that it says on standard error.
+    /// Waits for a line on stderr that contains `text`, and returns it.
     pub(crate) async fn line(&self, with: &str) -> String {
         eventually(with, async || {
             let said = self.said.lock().unwrap();
@@ -101,7 +102,7 @@ impl Demo {
         .await
     }
 
-    /// Ctrl-C, and what it leaves: how it ended, and what it had printed.
+    /// Sends SIGINT, and returns the demo's exit status and stdout.
     pub(crate) async fn interrupt(mut self) -> (ExitStatus, String) {
         let pid = self
             .child
@@ -112,7 +113,7 @@ impl Demo {
         kill_process(pid, Signal::INT).unwrap();
         let status = timeout(Duration::from_secs(20), self.child.wait())
             .await
-            .expect("it ends soon")
+            .expect("the demo exits")
             .unwrap();
         let mut printed = String::new();
         self.child

@@ -1,4 +1,5 @@
-//! A device as its vendor would write it: attaches, answers pings, numbers and signs its readings.
+//! A test device that behaves like a vendor's driver: it attaches to a lane, responds to pings, and numbers and signs
+//! its readings.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -20,24 +21,24 @@ use tonic::transport::Channel;
 
 use super::{DEADLINE, eventually};
 
-/// An attached device.
+/// A device that is attached to a lane.
 pub(crate) struct Attached {
     pub(crate) author: Arc<Author>,
     to_lane: ToLane,
     heard: mpsc::Receiver<ToDevice>,
 }
 
-/// The key of a device, made from its name.
+/// Derives a device's signing key from its name.
 fn key_of(name: &str) -> SigningKey {
     SigningKey::from_bytes(&Digest::of(name.as_bytes()).0)
 }
 
-/// Puts the signature of the device of this name under a reading.
+/// Signs `reading` with the key of the device `name`.
 pub(crate) fn sign_as(name: &str, reading: &mut SignedReading) {
     reading.signature = key_of(name).sign(&reading.digest().0).to_bytes().to_vec();
 }
 
-/// The same as a file of the command line holds it.
+/// Returns a device's signing key in hex, the format of the CLI's key files.
 pub(crate) fn seed_of(name: &str) -> String {
     hex::encode(key_of(name).to_bytes())
 }
@@ -57,12 +58,12 @@ pub(crate) fn sensor_of(lane: u32, modality: Modality) -> DeviceSpec {
 }
 
 impl Attached {
-    /// Attaches through a node, once. The status is the node's refusal.
+    /// Makes one attempt to attach through a node, and returns the node's error if it refuses.
     pub(crate) async fn try_attach(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
         Self::greet(channel, lane, name, boot, false).await
     }
 
-    /// The same, but only if that node runs the lane.
+    /// Like `try_attach`, but fails unless that node hosts the lane.
     pub(crate) async fn try_attach_at_home(channel: Channel, lane: u32, name: &str, boot: u64) -> Result<Self, Status> {
         Self::greet(channel, lane, name, boot, true).await
     }
@@ -79,7 +80,7 @@ impl Attached {
         let mut attachment = Attachment::open(channel, hello, 256, DEADLINE).await?;
         let to_lane = attachment.to_lane();
         let (hears, heard) = mpsc::channel(256);
-        // Pings are answered also while the test looks elsewhere.
+        // Poll in the background, so that pings get a response while the test is busy.
         tokio::spawn(async move {
             while let Ok(message) = attachment.next().await {
                 let _ = hears.send(message).await;
@@ -92,9 +93,9 @@ impl Attached {
         })
     }
 
-    /// Attaches, again while the lane has no home, and waits for the welcome.
+    /// Attaches and waits for the `Welcome` message, retrying until the lane is placed on a node.
     pub(crate) async fn attach(channel: &Channel, lane: u32, name: &str, boot: u64) -> Self {
-        eventually(&format!("{name} is welcome"), async || {
+        eventually(&format!("{name} is attached"), async || {
             let mut device = Self::try_attach(channel.clone(), lane, name, boot)
                 .await
                 .map_err(|status| status.to_string())?;
@@ -106,7 +107,7 @@ impl Attached {
         .await
     }
 
-    /// Waits for a message; others are passed over.
+    /// Waits for the first message for which `pick` returns a value, discarding earlier messages.
     pub(crate) async fn expect<T>(&mut self, what: &str, mut pick: impl FnMut(ToDevice) -> Option<T>) -> T {
         let mut others = Vec::new();
         let found = timeout(DEADLINE, async {
@@ -119,7 +120,7 @@ impl Attached {
             None
         });
         let found = found.await.ok().flatten();
-        found.unwrap_or_else(|| panic!("{}: {what} did not come; heard {others:?}", self.author.id()))
+        found.unwrap_or_else(|| panic!("{}: {what} did not arrive; received {others:?}", self.author.id()))
     }
 
     /// The messages that have arrived and were not read yet.
@@ -136,7 +137,7 @@ impl Attached {
         .await
     }
 
-    /// Waits for a refusal: sequence number and reason.
+    /// Waits for a refusal and returns its sequence number and reason.
     pub(crate) async fn refusal(&mut self) -> (u64, String) {
         self.expect("a refusal", |message| match message {
             ToDevice::Refused {
@@ -156,7 +157,7 @@ impl Attached {
         assert!(self.to_lane.say(message).await, "the stream is open");
     }
 
-    /// The next reading, signed.
+    /// Builds and signs a reading with the next sequence number.
     pub(crate) fn reading(
         &mut self,
         content: ReadingContent,
@@ -169,13 +170,13 @@ impl Attached {
         self.author.reading(content, now, pass, equipment, sample)
     }
 
-    /// Measures one pass from its start to its end, as the simulated sensor of this modality.
+    /// Waits for a pass to start, sends simulated readings for `modality`, and ends the pass.
     pub(crate) async fn measure(&mut self, modality: Modality, source: &ReadingSource, visit: &Visit) {
         let (inspection, pass) = self.start_of_pass().await;
         self.measure_started(inspection, pass, modality, source, visit).await;
     }
 
-    /// The same, once the start is known.
+    /// Like `measure`, for a pass that has already started.
     pub(crate) async fn measure_started(
         &mut self,
         inspection: InspectionNo,

@@ -1,8 +1,8 @@
-//! What the tests of this folder share: clusters of real node processes, devices, the command line, and waiting.
+//! Shared helpers for the integration tests: clusters of real node processes, devices, CLI runners and polling.
 #![allow(
     dead_code,
     unused_imports,
-    reason = "each of the two test programs uses a part of it"
+    reason = "each test binary uses only some helpers"
 )]
 
 mod cluster;

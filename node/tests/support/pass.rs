@@ -1,4 +1,4 @@
-//! Lanes, and a whole inspection on one of them.
+//! Lane definitions, and helpers that take a container through a complete inspection.
 
 use std::time::Duration;
 
@@ -12,7 +12,6 @@ use portcullis_wire::announcement::encode_announcement;
 
 use super::{Attached, Cluster, context, deadline, device, sensor_of};
 
-/// No call takes longer.
 const CALL: Duration = Duration::from_secs(5);
 
 /// Lane 1 of terminal T1, with a controller and the sensors that the simulator has readings for.
@@ -31,7 +30,7 @@ pub(crate) fn full_lane() -> LaneSpec {
     }
 }
 
-/// Lane 1 of terminal T1, with a radiation portal alone. It takes what stands before it.
+/// Lane 1 of terminal T1, with only a radiation portal. It is unscheduled, so it scans any container that arrives.
 pub(crate) fn spare_lane() -> LaneSpec {
     LaneSpec {
         id: LaneId(1),
@@ -43,7 +42,7 @@ pub(crate) fn spare_lane() -> LaneSpec {
     }
 }
 
-/// Asks for the container of a visit, which may be called up at once.
+/// Builds the announcement for a visit. The container can be called to a lane immediately.
 pub(crate) fn announcing(visit: &Visit, request_id: &str) -> pb::AnnounceRequest {
     let mut announcement = encode_announcement(&visit.announcement);
     announcement.ready_at_ms = None;
@@ -54,20 +53,19 @@ pub(crate) fn announcing(visit: &Visit, request_id: &str) -> pb::AnnounceRequest
     }
 }
 
-/// Announces the container of a visit. Returns its inspection.
+/// Announces a visit's container and returns its inspection number.
 pub(crate) async fn announced(cluster: &Cluster, visit: &Visit, request_id: &str) -> u64 {
     cluster.announce(&announcing(visit, request_id)).await.inspection
 }
 
-/// Announces the container of a visit, and scans it on [`full_lane`] as [`scanned`] does. Returns its inspection.
+/// Announces a visit's container, scans it on [`full_lane`] with [`scan_visit`], and returns its inspection.
 pub(crate) async fn concluded(cluster: &Cluster, visit: &Visit, boot: u64) -> pb::Inspection {
     let number = announced(cluster, visit, &format!("visit-{boot}")).await;
     scanned(cluster, number, visit, boot).await;
     cluster.inspection(1, number).await.inspection.unwrap()
 }
 
-/// Runs a whole pass on [`full_lane`] through node 1, until the barrier is ordered. Each call needs a higher boot number of
-/// the devices than the one before.
+/// Runs a complete pass on [`full_lane`] through node 1, up to the barrier order. `boot` must increase with each call.
 pub(crate) async fn scanned(cluster: &Cluster, inspection: u64, visit: &Visit, boot: u64) {
     let channel = cluster.nodes[&1].channel.clone();
     let source = ReadingSource::new(7, Outfit::Basic);
@@ -85,7 +83,8 @@ pub(crate) async fn scanned(cluster: &Cluster, inspection: u64, visit: &Visit, b
     futures::future::join_all(passes).await;
     controller
         .expect("an order to the barrier", |message| {
-            // A controller that attaches is told the last order again, which may be about the container before.
+            // The lane resends its last order when a controller attaches, and that order may be for the previous
+            // container.
             matches!(message, ToDevice::Barrier { inspection: of, .. } if of.0 == inspection).then_some(())
         })
         .await;
@@ -112,7 +111,7 @@ async fn release(cluster: &Cluster, inspection: u64, request_id: &str) {
     panic!("two officers have not released inspection {inspection}");
 }
 
-/// Has the container released, if it is not yet, and reports that it left.
+/// Releases the container if necessary, and reports its departure.
 pub(crate) async fn left(cluster: &Cluster, case: &pb::Inspection) {
     if case.stage() != pb::Stage::Released {
         release(cluster, case.number, &format!("release-{}", case.number)).await;

@@ -1,10 +1,10 @@
-//! Requests as clients make them, and refusals as clients read them.
+//! Builders for common requests, and a parser for gRPC error details.
 
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-/// The context of a write.
+/// Returns the request context for a write.
 pub(crate) fn context(request_id: &str) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: "tos-1".to_owned(),
@@ -28,7 +28,7 @@ pub(crate) fn manifest() -> pb::Manifest {
     }
 }
 
-/// A container that comes to a terminal.
+/// Builds a request that announces a container at `terminal`.
 pub(crate) fn announce(request_id: &str, equipment_id: &str, terminal: &str) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
         context: context(request_id),
@@ -41,7 +41,7 @@ pub(crate) fn announce(request_id: &str, equipment_id: &str, terminal: &str) -> 
     }
 }
 
-/// What a status says in its rich details.
+/// The code, reason and field of a gRPC error, for comparison in assertions.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Refused {
     pub(crate) code: Code,
@@ -58,7 +58,8 @@ impl Refused {
         }
     }
 
-    /// Reads a status: it must carry our `ErrorInfo`, and its message must name reason and field for people as well.
+    /// Parses `status`. Panics unless it has a Portcullis `ErrorInfo` whose reason and field also appear in the
+    /// message.
     pub(crate) fn of(status: &Status) -> Self {
         let details = status.get_error_details();
         let info = details

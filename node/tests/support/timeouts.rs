@@ -25,7 +25,7 @@ impl Timeouts {
                 ("raft.heartbeat_ms", 100),
                 ("raft.election_min_ms", 2000),
                 ("raft.election_max_ms", 3000),
-                // A valid configuration has both above the election timeout.
+                // Validation requires both liveness timeouts to exceed the election timeout.
                 ("liveness.suspend_ms", 5000),
                 ("liveness.down_ms", 6000),
             ],

@@ -1,20 +1,21 @@
-//! Waiting for a condition, with a deadline: nothing is slept for to be right.
+//! Polling with a deadline, so that tests never depend on fixed sleeps.
 
 use std::time::{Duration, Instant};
 
 use portcullis_domain::backoff::Backoff;
 use portcullis_test_support::take_cluster_slot;
 
-/// Nothing that is waited for may take longer, also on a machine that does other things.
+/// The longest wait for any condition, chosen to be enough on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(40);
 const POLL: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(320));
 
-/// Probes until there is a value. The error of the last probe says why there was none.
+/// Polls `probe` until it returns `Ok`. After `DEADLINE`, panics with the last error.
 pub(crate) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Result<T, String>) -> T {
-    // The probe may start a process, and the wait for its slot must not count against the deadline.
+    // The probe may start a process. Take the cluster slot first, so that waiting for it does not count against the
+    // deadline.
     take_cluster_slot();
     let end = Instant::now() + DEADLINE;
-    // Backs off, because most probes start a process, which takes the CPU from the nodes that are waited for.
+    // Back off, because most probes start a process that competes with the nodes for CPU.
     let mut backoff = POLL;
     loop {
         match probe().await {

@@ -1,5 +1,5 @@
-//! The benchmark as a person runs it, small: each measurement ends by itself, says what it must, holds what it checks, and
-//! leaves nothing behind.
+//! Smoke tests for `portcullis bench` at small sizes: each benchmark terminates, reports the expected fields, passes
+//! its own checks, and cleans up.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -12,11 +12,11 @@ use tempfile::TempDir;
 
 use crate::support::{Timeouts, eventually, portcullis, program};
 
-/// Longer than any measurement here takes on a busy machine.
+/// Long enough for any of these benchmarks on a busy machine.
 const WITHIN: Duration = Duration::from_secs(150);
 const ETCD: &str = "/usr/bin/etcd";
 
-/// Runs `bench` to its end with temporary files in a folder of its own, which must be empty afterwards.
+/// Runs `bench` with a private `TMPDIR`, asserts that it leaves no files there, and returns its report.
 async fn bench(arguments: &[&str]) -> Value {
     let dir = tempfile::tempdir().unwrap();
     let mut command = program();
@@ -26,9 +26,9 @@ async fn bench(arguments: &[&str]) -> Value {
         .args(["-o", "json"])
         .env("TMPDIR", dir.path());
     let settings = match arguments[0] {
-        // These start one node, or none.
+        // These benchmarks start at most one node, so election timeouts do not matter.
         "audit" | "report" | "schedule" | "search" | "visits" => &[],
-        // It has one voter.
+        // This cluster has a single voter.
         "standby" => &[],
         "failover" | "restart" => Timeouts::Short.settings(),
         _ => Timeouts::Long.settings(),
@@ -38,7 +38,7 @@ async fn bench(arguments: &[&str]) -> Value {
     }
     let output = tokio::time::timeout(WITHIN, command.output())
         .await
-        .expect("it ends in time")
+        .expect("the benchmark finishes in time")
         .unwrap();
     assert!(
         output.status.success(),
@@ -62,7 +62,7 @@ fn number(row: &Value, key: &str) -> f64 {
         .unwrap_or_else(|| panic!("{key} is not a number in {row}"))
 }
 
-/// A row of a load: it has its fields, nothing failed, and its figures are in an order that can be.
+/// Asserts that a result row has the given parameters, no failures, and consistent latency percentiles.
 fn good_row(row: &Value, system: &str, mode: &str, clients: u64, batch: u64) {
     assert_eq!(
         (
@@ -100,7 +100,7 @@ async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_name
     good_row(&rows[0], "portcullis", "commit", 1, 1);
     good_row(&rows[1], "portcullis", "commit", 4, 1);
     assert!(number(&rows[0], "server_cpu_us") > 0.0, "{report}");
-    assert_eq!(report["ratios"], Value::Array(Vec::new()), "there is nothing beside it");
+    assert_eq!(report["ratios"], Value::Array(Vec::new()), "no baseline was requested");
     let machine = &report["machine"];
     for key in ["cpu", "kernel", "file_system", "directory", "program", "rustc"] {
         assert!(!machine[key].as_str().unwrap().is_empty(), "{key}: {machine}");
@@ -274,7 +274,7 @@ async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
         let mut command = program();
         command.args(["bench", name]).env("TMPDIR", dir.path());
         let mut child = command.stdout(Stdio::null()).spawn().unwrap();
-        eventually("it writes its log", async || {
+        eventually("the benchmark writes its log", async || {
             has_directory(dir.path(), written)
                 .then_some(())
                 .ok_or_else(|| name.to_owned())
@@ -305,7 +305,7 @@ async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
     );
     assert!(
         number(row, "entries") > 6000.0,
-        "each inspection has its whole course: {row}"
+        "each inspection logs its full lifecycle: {row}"
     );
     for key in ["serve_s", "catch_up_s", "catch_up_mb_per_s", "rss_mb", "folder_mb"] {
         assert!(number(row, key) > 0.0, "{key}: {row}");
@@ -411,7 +411,7 @@ async fn a_folder_with_something_in_it_is_not_used() {
     assert!(dir.path().join("letter").exists());
 }
 
-/// Starts a long measurement and waits until its nodes run; returns its process and theirs.
+/// Starts a long benchmark and waits until its nodes are running. Returns the benchmark process and the nodes' PIDs.
 async fn long_measurement(dir: &TempDir) -> (tokio::process::Child, Vec<Pid>) {
     let mut command = program();
     command
@@ -453,7 +453,7 @@ async fn ctrl_c_ends_a_measurement_and_leaves_neither_process_nor_file() {
     kill_process(pid, Signal::INT).unwrap();
     let status = tokio::time::timeout(Duration::from_secs(30), child.wait())
         .await
-        .expect("it ends soon")
+        .expect("the benchmark exits")
         .unwrap();
     assert_eq!(status.code(), Some(130));
     all_gone(&nodes).await;

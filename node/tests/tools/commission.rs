@@ -1,4 +1,5 @@
-//! `portcullis commission`: its page of the manual as it is written, and folders that it must refuse or can only measure.
+//! Tests `portcullis commission`: the commands in its manual page, and input directories that are unusable or only good
+//! enough for evaluation.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,7 +19,7 @@ fn read(file: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
 }
 
-/// The shell blocks of the page, with `--quick` added to each training.
+/// Joins the manual page's shell blocks into a script, adding `--quick` to each `commission` command.
 fn script() -> String {
     let blocks = PAGE
         .split("```sh\n")

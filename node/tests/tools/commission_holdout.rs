@@ -1,4 +1,5 @@
-//! Commissions on a third of the shipments of the real scans, and measures the hold rate on the rest. `--nocapture` prints both.
+//! Trains on the real scans of one third of the shipments, and measures the hold rate on the rest. `--nocapture` prints
+//! the reported and the measured rate.
 
 use std::fs;
 use std::path::Path;
@@ -7,10 +8,10 @@ use std::time::Duration;
 use crate::support::{portcullis, test_data};
 
 const TIMEOUT: Duration = Duration::from_secs(1_800);
-/// A file's name ends in a counter. A greater step than this begins another shipment.
+/// File names end in a counter. A larger gap between consecutive counters starts a new shipment.
 const SHIPMENT_STEP: u32 = 16;
 
-/// Puts the scans of the selected shipments into a temporary folder, with labels that name those shipments.
+/// Copies the scans of the selected shipments to `to`, and adds a shipment column to their labels.
 fn subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
     let labels = fs::read_to_string(scans.join("labels.csv")).unwrap();
     let mut rows = Vec::from_iter(labels.lines());

@@ -1,4 +1,4 @@
-//! The demo as a person runs it: the promises hold with and without faults, and it leaves nothing behind.
+//! End-to-end tests of `portcullis demo`: its invariants hold with and without faults, and it cleans up on exit.
 
 use std::fs::File;
 use std::net::TcpStream;
@@ -19,7 +19,7 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
     // One demo at a time: the test holds one cluster slot.
     let (plain, _) = demo(None).await;
     let killed = drill("kill-leader@40", |_| true).await;
-    // About one pause in ten finds the node with no command in flight, so that there is nothing to fence.
+    // In about one run in ten, the paused node has no command in flight and nothing is fenced, so retry.
     let paused = drill("pause-lane-host@40", |report| {
         report["fenced_commands"].as_u64() > Some(0)
     })
@@ -48,7 +48,7 @@ async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_kille
         assert_eq!(report["decisions_sha256"].as_str().unwrap().len(), 64);
         assert_eq!(
             report["decisions_sha256"], plain["decisions_sha256"],
-            "the same seed decides the same: {report}"
+            "the same seed gives the same decisions: {report}"
         );
         assert!(
             report["conclusion_latency_ms"]["p99"].is_number() && report["elapsed_s"].is_number(),
@@ -75,7 +75,7 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     assert_eq!(count("/containers/concluded"), scanned, "{report}");
     assert_eq!(count("/containers/on_documents"), 200 - scanned, "{report}");
     assert_eq!(sum(&mut selection["channels"].as_object().unwrap().values()), 200);
-    // The draw's key is random, and the budget lets scans run at most 12 ahead or behind.
+    // The sampling key is random, and the scan count may deviate from the budget by at most 12.
     let used = selection["budget_used_percent"].as_f64().unwrap();
     assert!((24.0..=36.0).contains(&used), "{report}");
 
@@ -88,8 +88,8 @@ async fn with_a_scan_budget_the_rest_is_released_on_documents_and_every_threat_i
     assert!(threats > 0 && count("/selection/examinations") > 0, "{report}");
 }
 
-/// Repeats a demo until its fault has run as a drill that passed, and until `wanted` has accepted a report. Returns the
-/// reports of all attempts, as the invariants must hold in each.
+/// Reruns the demo until the fault has run as a passing drill and some report satisfies `accept`. Returns the reports
+/// of all attempts, because the invariants must hold in each.
 async fn drill(fault: &str, wanted: impl Fn(&Value) -> bool) -> Vec<Value> {
     let (mut reports, mut any_passed) = (Vec::new(), false);
     for _ in 0..4 {
@@ -109,7 +109,7 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
     let dir = dir.path().to_str().unwrap();
     let mut arguments = vec![
         "demo",
-        // Busy enough that a node which is paused has work in hand, and speaks of it when it goes on.
+        // Enough load that a paused node has commands in flight, which it submits when it resumes.
         "--lanes",
         "16",
         "--containers",
@@ -134,7 +134,8 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
     };
     let report = finished.good();
     let passed = finished.stderr.contains("drill passed");
-    // On a busy machine a node may be suspected at that moment. The cluster then refuses the drill, and the demo sends a signal.
+    // On a busy machine the failure detector may suspect a node just then. The cluster then refuses the drill, and the
+    // demo injects the fault with a signal instead.
     let refused = finished.stderr.contains("no drill can start");
     assert_eq!(passed || refused, fault.is_some(), "{finished:?}");
     assert_eq!(report["faults"].as_array().unwrap().len(), usize::from(fault.is_some()));
@@ -220,7 +221,7 @@ async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind()
         Duration::from_secs(15),
     )
     .await;
-    assert_eq!(status.good()["health"], "healthy", "the first one goes on");
+    assert_eq!(status.good()["health"], "healthy", "the first demo is unaffected");
 
     let endpoints = demo.endpoints.clone();
     let (ended, printed) = demo.interrupt().await;
@@ -230,7 +231,7 @@ async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind()
         let address = endpoint.trim_start_matches("http://");
         assert!(
             TcpStream::connect(address).is_err(),
-            "somebody still listens on {address}"
+            "a process still listens on {address}"
         );
     }
     for node in ["node-1", "node-2", "node-3"] {

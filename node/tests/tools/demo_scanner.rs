@@ -1,4 +1,5 @@
-//! The demo's scanner: its folder, the manual's HTTP request, and a later pass through its open lane.
+//! Tests the ways to submit a scan to the demo: its watched directory, the manual's HTTP request, and a replay on its
+//! spare lane.
 
 use portcullis_test_support::Missing;
 use serde_json::Value;
@@ -53,11 +54,11 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
         .unwrap();
     assert!(String::from_utf8_lossy(&response.stdout).contains(BOX), "{response:?}");
     until(&demo, BOX, "under_review", 1).await;
-    // The policy has a share of the images read twice.
+    // Use two analysts, because the policy sends some images for a second reading.
     for analyst in ["ida", "ivo"] {
         run(&demo, &["images", "start", "--principal", analyst]).await;
     }
-    eventually("the analysts clear it", async || {
+    eventually("the analysts clear the image", async || {
         for analyst in ["ida", "ivo"] {
             let next = run(&demo, &["images", "next", "--principal", analyst]).await;
             if let Some(review) = next.pointer("/work/tasks/0/review") {
@@ -111,7 +112,7 @@ async fn the_endless_demo_decides_on_the_files_of_three_installed_devices() {
     let demo = Demo::start(dir.path(), &["--nodes", "1", "--lanes", "1"]).await;
     let line = demo.line("that write files into ").await;
     let images = std::path::Path::new(line.split_once(" into ").unwrap().1.trim()).join("x-ray");
-    let image = eventually("a truck has followed its advice", async || {
+    let image = eventually("a truck has been scanned", async || {
         std::fs::read_dir(&images).unwrap().next().ok_or(String::new())
     });
     let name = image.await.unwrap().file_name().into_string().unwrap();

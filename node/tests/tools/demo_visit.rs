@@ -1,4 +1,5 @@
-//! What a visitor finds in the demo: its past, practice, scans to read, and a verdict on an own scan.
+//! Tests the interactive demo's content: generated history, practice images, scans that await review, and screening a
+//! user's own scan.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ use crate::support::{DEADLINE, Demo, Finished, eventually, portcullis};
 
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
 
-/// Runs a command, with this person's certificate if one is named.
+/// Runs a command with the certificate of `user`, or without a certificate if `user` is empty.
 async fn run(demo: &Demo, who: &str, line: &str) -> Finished {
     let identity = format!("{}/certificates/person-{who}.pem", demo.dir.display());
     let line = line.split(' ').map(|word| {
@@ -37,7 +38,7 @@ async fn run(demo: &Demo, who: &str, line: &str) -> Finished {
     portcullis(&words, 3 * DEADLINE).await
 }
 
-/// The first answer that has something at a JSON pointer, and that part of it.
+/// Retries a command until its JSON output has a value at `pointer`, and returns that value.
 async fn first(demo: &Demo, who: &str, line: &str, pointer: &str) -> Value {
     eventually(line, async || {
         let done = run(demo, who, line).await;
@@ -50,7 +51,7 @@ async fn first(demo: &Demo, who: &str, line: &str, pointer: &str) -> Value {
 async fn connect(demo: &Demo, who: &str) -> Channel {
     let file = demo.dir.join(format!("certificates/person-{who}.pem"));
     let Speaker::Certificate(identity) = Speaker::read(&file).unwrap() else {
-        panic!("it is a certificate")
+        panic!("expected a certificate")
     };
     connect_as(&endpoint(&demo.endpoints[0]).unwrap(), identity)
         .await

@@ -1,4 +1,4 @@
-//! Every command in the documents is one that the program takes.
+//! Checks that the CLI parser accepts every `portcullis` command in the documentation.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use clap::CommandFactory as _;
 use clap::error::ErrorKind;
 use portcullis::cli::Cli;
 
-/// Documents of the project.
+/// Finds Markdown files recursively, skipping `target` and hidden directories.
 fn documents(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).unwrap() {
@@ -21,7 +21,7 @@ fn documents(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Commands in blocks of code and between backticks.
+/// Extracts the `portcullis` commands from code blocks and inline code.
 fn commands(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut in_block = false;
@@ -38,7 +38,7 @@ fn commands(text: &str) -> Vec<String> {
     found
 }
 
-/// The words of a command as a shell has them, up to where another one begins.
+/// Splits a command into arguments as a shell would, stopping at a comment, redirection or command separator.
 fn words(command: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
     for letter in command.replace(['[', ']'], "").chars() {
@@ -65,7 +65,7 @@ fn every_command_in_the_documents_is_understood() {
             let Err(error) = Cli::command().try_get_matches_from(&words) else {
                 continue;
             };
-            // NUMBER and the like stand for what readers fill in, and a command that is only mentioned has no arguments.
+            // Tolerate placeholders such as NUMBER, and commands that are mentioned without their arguments.
             let is_sample =
                 |word: &String| word.contains("...") || word.chars().filter(char::is_ascii_uppercase).count() > 1;
             let is_fine = match error.kind() {

@@ -1,5 +1,6 @@
-//! Headlines of simulated cases, compared with what the simulator hid. No cluster: the events of each case are replayed.
-#![expect(clippy::print_stdout, reason = "the long run reports its figures")]
+//! Compares the headlines of simulated cases with the simulator's ground truth. Replays each case's events directly,
+//! without a cluster.
+#![expect(clippy::print_stdout, reason = "the long run prints its results")]
 
 use portcullis_config::{all_detectors_policy, shipped_models};
 use portcullis_console::Report;
@@ -77,7 +78,7 @@ fn concluded(policy: &Policy, models: &LearnedModels, source: &ReadingSource, vi
     then(&then(&case, recorded), conclusion)
 }
 
-/// The case as it was concluded and after each thing that officers can do to it, with the status that it then has.
+/// Returns the case as concluded and after each possible officer action, paired with the expected status text.
 fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
     let (inspection, equipment) = (NO, case.equipment.clone());
     let ruled = |case: &Inspection, ruling| {
@@ -129,17 +130,17 @@ fn courses(case: &Inspection, tier: Tier) -> Vec<(Inspection, &'static str)> {
 struct Tally {
     /// Containers that were screened.
     containers: u32,
-    /// Of these, the ones that need an officer.
+    /// Screened containers that need an officer.
     cases: u32,
-    /// Of these, the ones that a score decided.
+    /// Cases decided by a score threshold.
     by_score: u32,
-    /// Of these, the ones where an image decided and an object is hidden.
+    /// Cases in `by_score` where an image was decisive and contains a hidden object.
     by_image: u32,
-    /// Of these, the ones whose first mark overlaps a hidden object.
+    /// Cases in `by_image` whose first mark overlaps a hidden object.
     on_object: u32,
 }
 
-/// The text of the first mark in the console's table, or an empty one.
+/// Returns the HTML of the first mark's table row, or an empty string if there is none.
 fn first_mark(page: &str) -> &str {
     let row = page
         .split_once("data-mark=\"1\"")
@@ -147,7 +148,7 @@ fn first_mark(page: &str) -> &str {
     row.map_or("", |(row, _)| row)
 }
 
-/// Screens containers until so many of them need an officer.
+/// Screens containers and checks their headlines, until `cases` of them need an officer.
 fn check(seed: u64, cases: u32) -> Tally {
     let policy = all_detectors_policy().unwrap();
     let models = LearnedModels::of(&policy, |digest| {
@@ -211,7 +212,7 @@ fn check(seed: u64, cases: u32) -> Tally {
             .unwrap();
         // The base rate alone can be above a threshold that a rescan has lowered.
         let largest = Some(largest.modality).filter(|_| largest.adds_milli_decibans > 0);
-        // An observation that adds 3 dB may take the place of a bare score.
+        // The headline may cite a finding that adds at least 3 dB instead of a larger contribution that has no finding.
         let stands_in = headline.decisive.as_ref().is_some_and(|named| {
             let mut own = sum.contributions.iter().filter(|one| one.modality == named.modality);
             named.finding.is_some() && own.any(|one| one.adds_milli_decibans >= 3_000)
@@ -229,7 +230,7 @@ fn check(seed: u64, cases: u32) -> Tally {
         let Some(hidden) = truth.map(|truth| truth.hidden).filter(|hidden| !hidden.is_empty()) else {
             continue;
         };
-        // A headline about the whole load cites no place. The first mark is then the first of the image that decided.
+        // A headline about the whole load has no position. In that case, expect the decisive image's first mark.
         let image = shown
             .evidence
             .iter()

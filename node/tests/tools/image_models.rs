@@ -1,4 +1,5 @@
-//! The search of 8-bit exports in image models: training it, and policies from before it.
+//! Tests the part of an image model that analyses 8-bit scanner exports: training, and compatibility with older
+//! policies.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `portcullis policy`, `evaluate` and `risk` from the outside.
+//! Black-box tests of the offline commands `portcullis policy`, `evaluate` and `risk`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::support::portcullis;
 
-/// Longer than any of it takes on a busy machine.
+/// Long enough for any of these commands on a busy machine.
 const WITHIN: Duration = Duration::from_secs(120);
 
 async fn json(arguments: &[&str]) -> Value {
@@ -76,10 +76,10 @@ async fn a_policy_that_was_learned_keeps_its_budget_and_its_claims_in_its_world(
     let kept = value(naive, "needless_review") + value(naive, "needless_exam");
     assert!(
         kept > value(naive, "claimed_needless") + 0.01,
-        "the plain sum claims too much: {naive}"
+        "naive fusion should understate its false positives: {naive}"
     );
 
-    // For people the same.
+    // The same report as a table.
     let table = portcullis(&[&judge[..], &["-o", "table"]].concat(), WITHIN)
         .await
         .stdout;

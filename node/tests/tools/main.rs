@@ -1,5 +1,5 @@
-//! The tools of the program that start nodes of their own, and those that judge without a cluster.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Integration tests for commands that start their own nodes, and for offline commands that need no cluster.
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 #[path = "../support/mod.rs"]
 mod support;

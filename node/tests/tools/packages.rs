@@ -1,4 +1,5 @@
-//! What `deploy` has for those who install: three nodes in containers that lose one another.
+//! Tests the container image and Compose file in `deploy`: three nodes under load, with a crash, a network partition
+//! and an upgrade.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -15,7 +16,7 @@ fn deploy(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy").join(file)
 }
 
-/// What a program prints; an error with all that it said if it fails.
+/// Runs a command and returns its stdout. On failure, the error includes both stdout and stderr.
 async fn run(command: &mut Command) -> Result<String, String> {
     let ended = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
     let ended = ended.map_err(|error| format!("{command:?}: {error}"))?;
@@ -29,7 +30,7 @@ async fn run(command: &mut Command) -> Result<String, String> {
     }
 }
 
-/// A cluster of `deploy/compose`.
+/// A cluster started from `deploy/compose`.
 #[derive(Clone)]
 struct Composed {
     compose: &'static [&'static str],
@@ -57,7 +58,7 @@ impl Composed {
         command
             .args(["--project-name", &self.project, "--file"])
             .arg(deploy("compose/compose.yaml"));
-        // Port 0 is any free one.
+        // Port 0 selects a free port.
         command.env("PORTCULLIS_IMAGE", &self.image).env("PORTCULLIS_PORT", "0");
         command.args(words.split(' '));
         command
@@ -67,7 +68,7 @@ impl Composed {
         run(&mut Command::from(self.command(words))).await
     }
 
-    /// A command in a container of its own, on the network of the nodes.
+    /// Runs a CLI command in a separate container on the nodes' network.
     async fn ask(&self, words: &str) -> Result<String, String> {
         let (network, volume) = (
             format!("{}_default", self.project),
@@ -84,7 +85,6 @@ impl Composed {
         run(command.args(words.split(' '))).await
     }
 
-    /// All nodes are well.
     async fn healthy(&self) {
         eventually("the cluster in containers is healthy", async || {
             self.ask("cluster status").await
@@ -93,7 +93,7 @@ impl Composed {
     }
 }
 
-/// Takes a cluster and its images away, however the test ends.
+/// Removes the cluster and its images on drop, even if the test panics.
 struct Gone(Composed, [String; 2]);
 
 impl Drop for Gone {
@@ -117,7 +117,7 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
         Missing::Docker.skip(why);
         return;
     }
-    // The nodes have the election timeouts of `deploy/compose`, which other tests on the same cores would exceed.
+    // The nodes use the election timeouts from `deploy/compose`, which would expire if other tests shared the CPU.
     take_all_cluster_slots();
     let project = format!("portcullis-test-{}", std::process::id());
     let images = [format!("{project}:first"), format!("{project}:second")];
@@ -129,7 +129,7 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     let _gone = Gone(cluster.clone(), images.clone());
     cluster.compose("up --detach").await.unwrap();
     cluster.healthy().await;
-    eventually("an administrator may take a role", async || {
+    eventually("the operator role is granted", async || {
         cluster.ask("access grant person/admin operator --reason test").await
     })
     .await;
@@ -189,7 +189,8 @@ async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_
     }
     stop.store(true, Ordering::Relaxed);
     load.await.unwrap();
-    // In a container the node is the first process, which no signal from within ends.
+    // In a container the node is PID 1, which a signal from inside the container cannot kill. The drill must still
+    // work.
     eventually("a drill may begin", async || {
         cluster.ask("drill plan leader-lost").await
     })

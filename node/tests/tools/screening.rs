@@ -1,4 +1,4 @@
-//! `portcullis screen`, `evaluate recorded` and `lane replay` on the shipped samples and on outside files.
+//! Tests `portcullis screen`, `evaluate recorded` and `lane replay` on the shipped samples and on external test data.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -71,7 +71,7 @@ async fn honest_samples_are_released_and_the_sensors_not_given_are_listed() {
         screened["not_checked"],
         json!(["magnetometer", "nqr", "trace", "weighbridge", "ocr"])
     );
-    assert_eq!(screened["size_type_assumed"], Value::Null, "the declaration has one");
+    assert_eq!(screened["size_type_assumed"], Value::Null, "the size type is declared");
 }
 
 #[tokio::test]
@@ -156,7 +156,7 @@ async fn a_labelled_folder_is_scored_by_detector_and_an_unreadable_file_fails_th
     );
     assert!(
         images["held"]["none"]["high"].as_f64().unwrap() > 0.7,
-        "one file proves little"
+        "one file gives a wide confidence interval"
     );
 
     let folder = tempfile::tempdir().unwrap();
@@ -207,7 +207,8 @@ async fn a_lane_and_screen_name_the_cobalt_in_real_files_with_or_without_a_price
         return;
     };
     let folder = tempfile::tempdir().unwrap();
-    // In real time: a faster clock shortens the timeout of a pass, which a busy machine then misses with these large files.
+    // Run in real time. A faster clock shortens the pass timeout, which these large files could exceed on a busy
+    // machine.
     let arguments = ["--nodes", "1", "--lanes", "1", "--containers", "1", "--speed", "1"];
     let demo = Demo::start(folder.path(), &arguments).await;
     let ask = async |arguments: &[&str]| {

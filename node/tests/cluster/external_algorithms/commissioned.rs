@@ -1,4 +1,5 @@
-//! From a folder of scans to a policy with the network, gateway scans, and an analyst's marks as training data; with TLS.
+//! End-to-end test over TLS: commissions a neural network from a directory of scans, scores gateway scans with it, and
+//! exports an analyst's marks as training data.
 
 use std::fs;
 
@@ -129,7 +130,7 @@ async fn a_commissioned_network_judges_gateway_scans_and_verdicts_come_back_as_l
     by(&port, ANA, "scanner add north --terminal T1").await;
     by(&port, BEN, "images start").await;
 
-    // The policy holds two of the honest containers.
+    // The policy holds two of the compliant containers.
     let mut stages = Vec::new();
     for number in &numbers[..3] {
         let mut case = read(&port, &site, number, "clear").await;

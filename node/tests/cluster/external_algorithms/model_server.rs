@@ -1,4 +1,4 @@
-//! The server of `actors/network`, with a network that is trained once for all tests.
+//! Runs the model server from `actors/network`. Its neural network is trained once and shared by all tests.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -22,7 +22,7 @@ pub(super) struct ModelServer {
     pub(super) url: String,
 }
 
-/// Writes the folder that the network trains on, unless it is there.
+/// Generates the training data directory if it does not exist yet, and returns its path.
 pub(super) async fn site(dir: &Path) -> String {
     let site = dir.join("site");
     if !site.exists() {
@@ -44,7 +44,7 @@ fn network(arguments: &[&str]) -> Command {
 }
 
 impl ModelServer {
-    /// Serves `cargo:1` with these options.
+    /// Serves the model `cargo:1`. Returns `None` if the Python package is not installed.
     pub(super) async fn start(dir: &Path, options: &[&str]) -> Option<Self> {
         if !network(&["--help"])
             .output()

@@ -52,7 +52,8 @@ impl Site {
     /// Starts a gateway, and returns the address of its metrics.
     fn gateway(&self, kind: &str, option: &str, settings: &str) -> (Child, String) {
         let (address, file) = (free_port().unwrap().to_string(), self.path(&format!("{kind}.toml")));
-        // One gateway gets the address from its file, and the other as from its systemd unit.
+        // The EDI gateway takes the address from its config file. The scanner gateway takes it from the environment, as
+        // it does under systemd.
         let (setting, default) = match kind {
             "edi" => (format!("metrics = {address:?}"), "127.0.0.1:0"),
             _ => (String::new(), address.as_str()),
@@ -189,7 +190,7 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
 
     let _gateway = site.scanner_gateway();
     for (container, record) in [(ANNOUNCED, "caesium.n42"), (UNANNOUNCED, "quiet.n42")] {
-        // Without its start times, a record is dated by its file.
+        // Remove the start times, so that the gateway uses the file's timestamp instead.
         let record = fs::read_to_string(sample(record)).unwrap();
         let lines = Vec::from_iter(record.lines().filter(|line| !line.contains("StartDateTime")));
         fs::write(site.path(&format!("scans/{container}_Brenholm.n42")), lines.join("\n")).unwrap();
@@ -212,7 +213,7 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     site.run(&format!("scanner identify {UNANNOUNCED} {CORRECTED}"))
         .await
         .good();
-    eventually("the assigned record brings its first analysis", async || {
+    eventually("the reassigned scan's trace includes its first analysis", async || {
         let case = site.case(CORRECTED).await?;
         let spans = steps(
             &fs::read_to_string(&exported).unwrap(),

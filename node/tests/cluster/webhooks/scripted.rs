@@ -1,4 +1,4 @@
-//! A receiver whose every response the test chooses: timeouts, errors, 410, replays and a restore.
+//! Tests webhook delivery against a scripted receiver: timeouts, errors, 410 Gone, replays and a restore.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use crate::certified::run;
 use crate::support::{Cluster, DEADLINE, announce, eventually};
 
-/// A request that waits for its response.
+/// A received webhook request whose response has not been sent yet.
 pub(crate) struct Pending {
     event: Value,
     stream: BufReader<TcpStream>,
@@ -62,7 +62,7 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
     let add = ["webhook", "add", "gate", &url, "--kind", "announced"];
     assert!(
         ask(&add).await.stderr.contains("DESTINATION_NOT_ALLOWED"),
-        "the default"
+        "no destination is allowed by default"
     );
     cluster.node(1).stop().await;
     cluster.node(1).configure(&settings);
@@ -73,11 +73,11 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
         cluster.announce(&announce(container, container, "T1")).await;
     }
 
-    // While the first request is unanswered, and after an error, only that event comes again.
+    // After a timeout or an error, the same event is retried before any later event is sent.
     let unanswered = Pending::accept(&listener).await;
     assert_eq!(next(503).await, unanswered.event);
     state("stalled").await;
-    // Attempts may have timed out meanwhile.
+    // Skip further retries of the first event, since attempts may have timed out in the meantime.
     let second = loop {
         let pending = Pending::accept(&listener).await;
         if pending.event != unanswered.event {
@@ -123,7 +123,7 @@ async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_r
     assert!(restored["source"] != second["source"] && restored["sequence"].as_str() > second["sequence"].as_str());
 }
 
-/// Replaces the node by a new cluster from its backup, at the same address.
+/// Backs up the node and restores it as a new cluster at the same address.
 async fn restore(cluster: &mut Cluster, settings: &str) {
     let node = cluster.node(1);
     node.stop().await;

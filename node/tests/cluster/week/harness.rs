@@ -1,4 +1,5 @@
-//! One node with TLS, and what its two terminals send and are told.
+//! Test harness: one TLS node and two terminals, with helpers to send EDIFACT messages and inspect the responses and
+//! webhook events.
 
 use std::fs;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -22,7 +23,7 @@ pub(crate) const OFFICER: &str = "person-ben";
 pub(crate) const FOOD_SAFETY: [&str; 2] = ["person-fay", "person-finn"];
 pub(crate) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
 
-/// The codes of CUSRES.
+/// CUSRES status codes.
 pub(crate) const RELEASED: &str = "4";
 pub(crate) const WAITS: &str = "5";
 pub(crate) const DETAINED: &str = "7";
@@ -53,7 +54,7 @@ pub(crate) struct Week {
 }
 
 impl Week {
-    /// The policy has a scan budget of 0, so it releases whatever the gate lets through.
+    /// Starts the node with a scan budget of 0, so every container that meets the release conditions is released.
     pub(crate) async fn start() -> Self {
         let mut port = Port::prepare().await;
         let (mut receivers, mut urls) = (JoinSet::new(), Vec::new());
@@ -136,7 +137,7 @@ impl Week {
         );
     }
 
-    /// Waits until the output of a command contains a text.
+    /// Retries a command until its output contains `text`.
     pub(crate) async fn shows(&self, who: &str, command: &str, text: &str) -> String {
         eventually(&format!("`{command}` shows {text}"), async || {
             let seen = self.run(who, command).await;
@@ -157,7 +158,8 @@ impl Week {
         self.good(OFFICER, &format!("inspection show {container}")).await["inspection"].take()
     }
 
-    /// Waits until the release gate has this entry and the documents are screened, and returns the inspection.
+    /// Waits until screening has finished and a release condition of type `kind` blocks the container. Returns the
+    /// inspection.
     pub(crate) async fn blocked_by(&self, container: &str, kind: &str) -> Value {
         eventually(&format!("the gate of {container} has {kind}"), async || {
             let case = self.case(container).await;
@@ -178,7 +180,7 @@ impl Week {
         assert_eq!(ran.code, Some(0), "the gateway of {}: {ran:?}", terminal.name);
     }
 
-    /// Has a terminal's gateway take a message. Returns the APERAK.
+    /// Submits a message through a terminal's gateway and returns the acknowledgement (APERAK).
     pub(crate) async fn deliver(&self, terminal: &Terminal, message: &str) -> String {
         let (name, number) = (terminal.name, self.interchanges.fetch_add(1, Ordering::Relaxed));
         let file = self.port.path(&format!("{name}/inbox/{number}.edi"));
@@ -193,7 +195,7 @@ impl Week {
         .await
     }
 
-    /// The same for a message that has to be accepted.
+    /// Like `deliver`, but asserts that the message is accepted.
     pub(crate) async fn send(&self, terminal: &Terminal, message: &str) {
         let answer = self.deliver(terminal, message).await;
         assert!(
@@ -250,7 +252,7 @@ impl Week {
         }
     }
 
-    /// Waits until a receiver that acts on `mayLeave` alone has this state.
+    /// Waits until the container's latest `mayLeave` value from the webhook equals `may_leave`.
     pub(crate) async fn webhook_says(&self, terminal: &Terminal, container: &str, may_leave: bool) {
         let what = format!(
             "the webhook of {} has mayLeave {may_leave} for {container}",
@@ -275,12 +277,12 @@ impl Week {
         let releases = |one: &Value| one["data"]["mayLeave"] == true || one["superseded"] == true;
         assert!(
             codes.iter().all(|code| code != RELEASED) && !events.iter().any(releases),
-            "{} was told of a release of {container}: {codes:?}, {events:?}",
+            "{} received a release of {container}: {codes:?}, {events:?}",
             terminal.name
         );
     }
 
-    /// Every CUSRES that a terminal got, and every event about a container.
+    /// Returns all CUSRES messages and container events that a terminal received, concatenated.
     pub(crate) fn all_told(&self, terminal: &Terminal) -> String {
         let delivered = self.delivered[terminal.index].lock().unwrap();
         let events = delivered.iter().filter(|one| one["subject"].is_string());
@@ -290,7 +292,8 @@ impl Week {
 
 async fn receive(listener: TcpListener, events: Arc<Mutex<Vec<Value>>>) {
     loop {
-        // `accept` fails after a long silence, which is normal here. A request that is cut off comes again.
+        // `accept` panics after a long idle period, which is normal here, so restart it before then. The node retries
+        // an interrupted request.
         if let Ok(request) = timeout(Duration::from_secs(20), Pending::accept(&listener)).await {
             let event = request.answer(200).await;
             let mut events = events.lock().unwrap();

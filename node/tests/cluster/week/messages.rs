@@ -1,4 +1,4 @@
-//! The EDIFACT messages of the week, without their envelope.
+//! Builders for EDIFACT test messages, without the interchange envelope.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -22,7 +22,7 @@ pub(crate) fn gate_move(code: u8, number: &str, container: &str) -> String {
     message("CODECO", &format!("BGM+{code}+{number}+9'{}", equipment(container)))
 }
 
-/// A call that is due in two days.
+/// A vessel call that is due in two days.
 pub(crate) struct Vessel {
     name: &'static str,
     call_sign: &'static str,
@@ -49,7 +49,8 @@ impl Vessel {
         format!("{}LOC+{place}+NLRTM'DTM+132:{day}0600:203'", self.transport())
     }
 
-    /// One of the containers has explosives, and a further one stays on board.
+    /// Builds a BAPLIE in which `explosive` is declared as explosives, and the additional container `for_hamburg` stays
+    /// on board.
     pub(crate) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
         let ports = containers.iter().map(|one| (*one, "NLRTM"));
         let stowed = (10..).zip(ports.chain([(for_hamburg, "DEHAM")]));
