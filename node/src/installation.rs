@@ -24,7 +24,7 @@ const SETTINGS: &str = "setup.toml";
 /// Sections that all nodes must share, and that need no files or credentials.
 const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shifts", "visits"];
 
-/// The holder of one of the installation's certificates.
+/// The name and certificate file of one of the installation's identities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Holder {
     pub(crate) name: &'static str,
@@ -47,13 +47,13 @@ pub(crate) const WORKER: Holder = Holder {
     name: "system/worker",
     file: "worker.pem",
 };
-/// Not a person, so no administrator can create a login link or an account for it.
+/// Root has a `system/` name, so that administrators cannot create a login link or an account for it.
 pub(crate) const ROOT: Holder = Holder {
     name: "system/root",
     file: "root.pem",
 };
 
-/// Where an installation has its files. All paths are absolute.
+/// The directories of an installation. All paths are absolute.
 #[derive(Debug)]
 pub(crate) struct Installation {
     pub(crate) config: PathBuf,
@@ -65,7 +65,7 @@ pub(crate) struct Installation {
     pub(crate) default_scans: PathBuf,
 }
 
-/// What `setup` was told and how far it got, so that later runs need only the options that change.
+/// The saved options and progress of `setup`, so that later runs need only the options that change.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Settings {
     /// The host name or IP address that browsers use.
@@ -75,19 +75,20 @@ pub(crate) struct Settings {
     pub(crate) terminal: String,
     pub(crate) scanner_folder: PathBuf,
     pub(crate) document_folder: Option<PathBuf>,
-    /// The URL of a store.
+    /// The URL of the backup destination.
     pub(crate) backup_to: String,
     /// The first administrator, such as `person/ana`.
     pub(crate) admin: String,
-    /// Their roles, until these are granted.
+    /// Roles that are yet to be granted to `admin`.
     pub(crate) pending_roles: Vec<String>,
-    /// The files of the office's own certificate and its key.
+    /// Paths of the user-supplied web certificate and its key.
     pub(crate) certificate: Option<(PathBuf, PathBuf)>,
     /// The addresses of the other nodes at the last run.
     pub(crate) peers: Vec<String>,
     /// The binary of the last run.
     pub(crate) program: PathBuf,
-    /// The data, policy and lane exist. From then on they belong to the office, and are never created again.
+    /// Whether the data directory, policy and lane have been created. After that the operators manage them, and `setup`
+    /// never recreates them.
     pub(crate) provisioned: bool,
 }
 
@@ -168,7 +169,8 @@ impl Installation {
     }
 }
 
-/// The configuration that a new node inherits from the installation with this CA directory; `None` for any other CA.
+/// Returns the configuration sections that a new node inherits from the installation that contains `ca_directory`.
+/// Returns `None` if that CA was not created by `setup`.
 pub(crate) fn shared_config_beside(ca_directory: &Path) -> anyhow::Result<Option<String>> {
     let installation = Installation {
         config: ca_directory.join(".."),
@@ -199,7 +201,8 @@ impl Settings {
         [vec![self.listen.to_string()], self.peers.clone()].concat()
     }
 
-    /// The same for commands, which build login links from the first endpoint.
+    /// The endpoints for CLI commands. The public endpoint comes first, because login links are built from the first
+    /// one.
     pub(crate) fn command_endpoints(&self) -> Vec<String> {
         let mut endpoints = [vec![self.public_endpoint()], self.endpoints()].concat();
         endpoints.dedup();

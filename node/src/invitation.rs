@@ -1,4 +1,5 @@
-//! A token that brings a new machine into a cluster: whatever its node needs in one line, certificate and key included.
+//! Join tokens. A token is a single line with everything that a new node needs, including its certificate and private
+//! key.
 
 use std::io::{Read as _, Write as _};
 use std::net::{IpAddr, SocketAddr, TcpStream};
@@ -13,57 +14,55 @@ use portcullis_identity::authority::replace;
 use portcullis_server::backup::first_folder;
 use serde::{Deserialize, Serialize};
 
-/// Where the package's service reads its configuration.
+/// The configuration directory of the packaged service.
 pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
-/// What each begins with, so that people and programs know one when they see it.
+/// The prefix that makes a token recognisable to people and tools.
 const PREFIX: &str = "portcullis-node-1.";
-/// That of a standby. Binaries before 0.5.0, which would join as a voter, refuse it.
+/// The prefix of standby tokens. It makes binaries before 0.5.0 reject the token instead of joining as a voter.
 const STANDBY_PREFIX: &str = "portcullis-standby-1.";
-/// No token is longer, bytes.
 const LONGEST: usize = 64 << 10;
 
-/// How long another node may take to respond before a cluster is started without it.
+/// Timeout for probing each of the other nodes before bootstrapping a new cluster.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a new node needs.
+/// The contents of a join token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Invitation {
-    /// Its number.
+    /// The new node's ID.
     pub(crate) node: u64,
-    /// Where it listens.
+    /// The new node's listen address.
     pub(crate) listen: SocketAddr,
-    /// Nodes that take it in.
+    /// Addresses of the nodes to join through.
     pub(crate) join: Vec<String>,
-    /// Its certificate, its key, and the authority of the others.
+    /// The node's certificate, its private key and the cluster's CA certificate, in PEM format.
     pub(crate) certificate: String,
-    /// Certificates that do not count any more.
+    /// The certificate revocation list.
     pub(crate) revoked: String,
-    /// Its zone.
     #[serde(default)]
     pub(crate) zone: Option<String>,
     /// The first administrator of a new cluster.
     #[serde(default)]
     pub(crate) administrator: Option<String>,
-    /// It is the first node of a new cluster, which the others join.
+    /// Whether this node bootstraps a new cluster, which the other nodes then join.
     #[serde(default)]
     pub(crate) first: bool,
-    /// It joins as a standby.
+    /// Whether the node joins as a standby.
     #[serde(default)]
     pub(crate) standby: bool,
-    /// Further sections of its configuration, in TOML.
+    /// Additional sections of the node's configuration, in TOML.
     #[serde(default)]
     pub(crate) shared_config: Option<String>,
 }
 
 impl Invitation {
-    /// The token.
+    /// Encodes the invitation as a token.
     pub(crate) fn encode(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
         let prefix = if self.standby { STANDBY_PREFIX } else { PREFIX };
         format!("{prefix}{}\n", URL_SAFE_NO_PAD.encode(json))
     }
 
-    /// Reads the token in a file, or on standard input for `-`.
+    /// Reads a token from a file, or from standard input if `file` is `-`.
     pub(crate) fn read(file: &Path) -> anyhow::Result<Self> {
         let limit = LONGEST as u64 + 1;
         let token = match file.as_os_str() == "-" {
@@ -73,7 +72,7 @@ impl Invitation {
         Self::decode(&token.with_context(|| format!("reading {}", file.display()))?)
     }
 
-    /// Reads a token, as it was typed or pasted: mail and terminals break long lines.
+    /// Parses a token. Ignores whitespace, because email clients and terminals wrap long lines.
     pub(crate) fn decode(token: &str) -> anyhow::Result<Self> {
         if token.len() > LONGEST {
             bail!("the input is too long to be a token");
@@ -90,7 +89,7 @@ impl Invitation {
         read.context("the token is incomplete; copy all of it")
     }
 
-    /// Writes configuration and certificate into a folder, and returns the configuration's path.
+    /// Writes the node's configuration and certificate into `dir`, and returns the configuration's path.
     pub(crate) fn unpack(&self, dir: &Path) -> anyhow::Result<PathBuf> {
         let config = dir.join("node.toml");
         if config.exists() {
@@ -104,7 +103,8 @@ impl Invitation {
         Ok(config)
     }
 
-    /// Another node of the cluster that responds. One that still waits to join has its port open, and is silent.
+    /// Returns the address of another node that responds to a probe. An open port is not enough: a node that is waiting
+    /// to join accepts connections but does not respond.
     fn member_that_responds(&self) -> Option<SocketAddr> {
         let probe = |address: &SocketAddr| {
             let mut stream = TcpStream::connect_timeout(address, PROBE_TIMEOUT)?;
@@ -116,8 +116,8 @@ impl Invitation {
         addresses.find(|address| *address != self.listen && probe(address).is_ok())
     }
 
-    /// Writes certificate, revocation list and configuration into `dir`, and returns their paths. For the first node it also writes
-    /// the data directory of a new cluster.
+    /// Writes the certificate, revocation list and configuration into `dir`, and returns their paths. For the first
+    /// node, also bootstraps the data directory of a new cluster.
     pub(crate) fn install(&self, dir: &Path, data_dir: &Path) -> anyhow::Result<[PathBuf; 3]> {
         if std::fs::read_dir(data_dir).is_ok_and(|mut entries| entries.next().is_some()) {
             bail!(
@@ -132,11 +132,11 @@ impl Invitation {
                 self.node
             );
         }
-        std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
-        // Paths in the file start where the node is started.
+        std::fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
+        // Use absolute paths, because the node resolves relative ones against its working directory.
         let (dir, data_dir) = (std::path::absolute(dir)?, std::path::absolute(data_dir)?);
         let [certificate, revoked, config] = ["node.pem", "revoked.pem", "node.toml"].map(|name| dir.join(name));
-        // A string of JSON is one of TOML.
+        // A JSON string literal is also valid TOML.
         let text = |text: &str| serde_json::Value::from(text).to_string();
         let path = |path: &Path| text(&path.to_string_lossy());
         let mut written = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
@@ -169,7 +169,7 @@ impl Invitation {
     }
 }
 
-/// Where a node of this address listens.
+/// Parses a listen address. The port defaults to 7401.
 pub(crate) fn listen_at(address: &str) -> anyhow::Result<SocketAddr> {
     let whole = address.parse::<SocketAddr>().ok();
     let alone = || Some(SocketAddr::new(address.parse::<IpAddr>().ok()?, 7401));

@@ -1,4 +1,5 @@
-//! The `portcullis` binary: the command line, and the tools that start their own nodes.
+//! The `portcullis` binary: the command line, and the tools that start their own nodes. Start reading at
+//! `program::run`.
 //!
 //! A module imports only from modules below it in this table.
 //!
@@ -9,7 +10,7 @@
 //! | `device_check` | tests a device driver against a local lane |
 //! | `setup` | installs and starts everything on one machine, or configures its node from a token |
 //! | [`cli`] | arguments and help; commands that call a cluster and print the result |
-//! | `drill` | injects faults into a running cluster and judges the result |
+//! | `drill` | injects faults into a running cluster and evaluates the result |
 //! | `exercise` | simulated containers on a running cluster, to train and test officers |
 //! | `installation` | directories and saved settings of a machine that `setup` has configured |
 //! | `invitation` | join tokens for new machines |

@@ -1,4 +1,4 @@
-//! Files that root writes for a node which runs as another user.
+//! Fixes the ownership of files that root writes for a node that runs as another user.
 
 use std::io;
 use std::os::unix::fs::{MetadataExt as _, lchown};
@@ -6,10 +6,10 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-/// The user that the package runs a node as.
+/// The user that the packaged service runs as.
 pub(crate) const SERVICE_USER: &str = "portcullis";
 
-/// A user and their group, by number.
+/// A numeric user ID and group ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Owner {
     pub(crate) user: u32,
@@ -17,7 +17,7 @@ pub(crate) struct Owner {
 }
 
 impl Owner {
-    /// The service's user, if this process is root and the machine has that user.
+    /// Returns the service user, if that user exists and this process runs as root.
     pub(crate) fn service() -> Option<Self> {
         let users = std::fs::read_to_string("/etc/passwd")
             .ok()
@@ -32,7 +32,8 @@ impl Owner {
         })
     }
 
-    /// Who owns a path, or the nearest directory above it that exists; none unless this process is root and they are not.
+    /// Returns the owner of `path` or of its nearest existing ancestor. Returns `None` if the owner is root, or if this
+    /// process does not run as root.
     pub(crate) fn of(path: &Path) -> Option<Self> {
         let about = std::path::absolute(path)
             .ok()?
@@ -44,7 +45,8 @@ impl Owner {
         })
     }
 
-    /// Gives them everything in a directory that root owns. Follows no link.
+    /// Recursively transfers all root-owned files in `directory` to this owner. Does not follow symlinks inside the
+    /// directory.
     pub(crate) fn take_over(self, directory: &Path) -> anyhow::Result<()> {
         let given = std::fs::canonicalize(directory).and_then(|directory| self.take(&directory));
         given.with_context(|| format!("changing the owner of {} to user {}", directory.display(), self.user))
@@ -60,7 +62,7 @@ impl Owner {
                 false => Ok(()),
             }
         });
-        // A node that runs removes files meanwhile.
+        // A running node may delete files concurrently.
         taken.or_else(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 Ok(())
@@ -70,7 +72,7 @@ impl Owner {
         })
     }
 
-    /// Whether the mode of a file lets them read it.
+    /// Returns whether the file's permission bits allow this user to read it.
     pub(crate) fn can_read(self, file: &Path) -> bool {
         std::fs::metadata(file).is_ok_and(|about| match (about.uid() == self.user, about.gid() == self.group) {
             (true, _) => about.mode() & 0o400 != 0,

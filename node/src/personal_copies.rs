@@ -1,16 +1,17 @@
-//! What the nodes lack of the personal data store, for status, `cluster wait`, backups and drills.
+//! The replication status of the personal data store, as used by `cluster status`, `cluster wait`, backups and drills.
 
 use portcullis_proto::v1;
 
 use crate::client::Cluster;
 use crate::failure::Failure;
 
-/// The cluster's account; none from nodes before 0.4.0.
+/// Fetches the replication status. Returns `None` if the nodes are older than 0.4.0.
 pub(crate) async fn of(cluster: &Cluster) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Failure> {
     cluster.ask_if_supported(&v1::GetPersonalDataCopiesRequest {}).await
 }
 
-/// Each node that is not known to have every record that is not lost, with a sentence about it.
+/// Returns a node ID and message for each node that may be missing records. Records lost from all nodes are not
+/// counted.
 pub(crate) fn gaps(copies: &v1::GetPersonalDataCopiesResponse) -> impl Iterator<Item = (u64, String)> {
     copies.nodes.iter().filter_map(|node| {
         let gap = match node.missing {
@@ -23,7 +24,7 @@ pub(crate) fn gaps(copies: &v1::GetPersonalDataCopiesResponse) -> impl Iterator<
     })
 }
 
-/// The account in one line.
+/// Summarises the replication status in one line.
 pub(crate) fn in_words(copies: &v1::GetPersonalDataCopiesResponse) -> String {
     let lost = (copies.lost > 0).then(|| format!("{} records LOST, with no replica left", copies.lost));
     let said = Vec::from_iter(lost.into_iter().chain(gaps(copies).map(|(_, gap)| gap)));

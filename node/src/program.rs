@@ -1,5 +1,5 @@
-//! What the `portcullis` program does. It is here and not in `main.rs`, because whoever awaits something compiles all that it
-//! awaits: the whole program would be compiled twice.
+//! The entry point of the `portcullis` binary. It is in the library because a future is compiled in the crate that
+//! awaits it: in `main.rs`, the whole program would be compiled twice.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -23,12 +23,13 @@ use crate::cli::{
 use crate::invitation::{CONFIG_DIR, Invitation};
 use crate::{bench, demo, device_check, setup, supervisor};
 
-/// Reads the command line and does what it says.
+/// Parses the command line and runs the command.
 pub fn run() -> ExitCode {
     setup::foreground::stop_with_supervisor();
     let (cli, flags) = Cli::read_with_flags();
     let format = cli.global.format();
-    // Certificates are made without one, and whoever logs in has none yet. The site-loss drill has its own CA.
+    // These commands ignore `--identity`: `setup` and `pki` create certificates, `login` runs before the user has an
+    // identity, and the site-loss drill has its own CA.
     let is_nobody = matches!(
         cli.command,
         Command::Setup(_)
@@ -49,7 +50,7 @@ pub fn run() -> ExitCode {
         }
     }
     let result = match cli.command {
-        // A node, for all that it is typed under `cluster`.
+        // Unlike the other `cluster` subcommands, `cluster join` runs a node.
         Command::Client(ClientCommand::Cluster(ClusterCommand::Join(args))) => join(&args).map(|()| ExitCode::SUCCESS),
         Command::Client(command) => {
             telemetry::start_quiet();
@@ -166,7 +167,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
         });
         tokio::spawn(supervisor::watched());
         let (sender, config) = watch::channel(config);
-        // From here on it does not end the process.
+        // Once this handler is registered, SIGHUP no longer terminates the process.
         let hangups = signal(SignalKind::hangup())?;
         tokio::spawn(read_again(hangups, args.clone(), lines, sender.clone()));
         let platform = Platform {
@@ -177,7 +178,7 @@ fn serve(mut config: NodeConfig, args: &NodeRunArgs) -> anyhow::Result<()> {
     })
 }
 
-/// At each SIGHUP, takes over what may change while a node runs.
+/// Reloads the configuration on each SIGHUP, and applies the settings that can change at runtime.
 async fn read_again(mut hangups: Signal, args: NodeRunArgs, lines: Lines, running: watch::Sender<NodeConfig>) {
     while hangups.recv().await.is_some() {
         let read = configuration(&args).and_then(|config| lines.choose(&config.log.filter).map(|()| config));
@@ -198,8 +199,8 @@ async fn read_again(mut hangups: Signal, args: NodeRunArgs, lines: Lines, runnin
     }
 }
 
-/// Half of the processors: the Raft log, bundles and the index have threads of their own, and with more workers than there is
-/// work for they wake each other in vain, which costs a commit more than anything that is done for it.
+/// Returns half the number of CPUs. The Raft log, bundles and index have dedicated threads, and surplus workers wake
+/// each other needlessly, which costs more per commit than any of the commit's real work.
 fn workers() -> usize {
     std::thread::available_parallelism().map_or(1, |processors| processors.get().div_ceil(2))
 }
@@ -207,12 +208,12 @@ fn workers() -> usize {
 fn on<T>(mut runtime: tokio::runtime::Builder, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let runtime = runtime.enable_all().build()?;
     let result = runtime.block_on(work);
-    // Reading standard input blocks a thread for good; nothing else is left by now.
+    // Do not wait for the thread that reads standard input, which may block forever. All other work has finished.
     runtime.shutdown_background();
     result
 }
 
-/// Resolves when standard input ends, as it does when the process that started this one is gone.
+/// Resolves when standard input closes, for example because the parent process exited.
 async fn stdin_ended() {
     let mut sink = [0; 64];
     let mut stdin = tokio::io::stdin();

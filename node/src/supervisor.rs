@@ -1,7 +1,7 @@
-//! Tells the supervisor that started this process that it is ready and alive, by the protocol of systemd.
+//! Reports readiness and liveness to the service manager, using systemd's notification protocol.
 //!
-//! Source: sd_notify(3) and sd_watchdog_enabled(3): datagrams to the socket in `NOTIFY_SOCKET`, at least every `WATCHDOG_USEC`
-//! microseconds, or the process is ended and started again.
+//! See sd_notify(3) and sd_watchdog_enabled(3). The process must send a datagram to `NOTIFY_SOCKET` at least every
+//! `WATCHDOG_USEC` microseconds, or it is killed and restarted.
 
 use std::ffi::OsStr;
 use std::io;
@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use portcullis_server::process::Process;
 
-/// Speaks up as long as the runtime runs tasks. Returns at once where nobody listens.
+/// Sends watchdog keep-alives for as long as the runtime is polling tasks. Returns immediately if no watchdog is
+/// configured.
 pub(crate) async fn watched() {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
@@ -30,8 +31,8 @@ pub(crate) async fn watched() {
     }
 }
 
-/// Reports each change of a node's readiness, and `READY=1` once it can serve or if it only waits for `cluster init`. So
-/// `systemctl restart` returns when the node has caught up.
+/// Reports each change in the node's readiness. Sends `READY=1` once the node can serve, or if it is only waiting for
+/// `cluster init`, so `systemctl restart` returns when the node has caught up.
 pub(crate) fn report_readiness(process: &Process) {
     let Some(socket) = std::env::var_os("NOTIFY_SOCKET") else {
         return;
@@ -54,7 +55,7 @@ pub(crate) fn report_readiness(process: &Process) {
     });
 }
 
-/// Sends one message to a socket, whose name is a path, or abstract if it begins with `@`.
+/// Sends a message to `socket`, which is a path or, with a leading `@`, an abstract socket name.
 fn say(what: &str, socket: &OsStr) -> io::Result<()> {
     let address = match socket.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,

@@ -1,4 +1,4 @@
-//! What a person sees while a demo works: one line on the terminal, on standard error.
+//! Displays the demo's progress on standard error.
 
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::course::Course;
 
-/// The line, if there is a terminal to show it on.
+/// A progress bar, shown only if standard error is a terminal.
 #[derive(Default)]
 pub(super) struct Progress {
     bar: Option<ProgressBar>,
@@ -16,12 +16,12 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Says what the demo does next while it starts.
+    /// Prints the next startup step.
     pub(super) fn starting(&self, what: &str) {
         self.say(&format!("starting   {what} ..."));
     }
 
-    /// Begins to count containers.
+    /// Starts the bar, or a spinner if the number of containers is unknown.
     pub(super) fn count(&mut self, containers: Option<u32>) {
         self.bar = std::io::stderr().is_terminal().then(|| {
             let bar = containers.map_or_else(ProgressBar::new_spinner, |count| ProgressBar::new(u64::from(count)));
@@ -36,7 +36,7 @@ impl Progress {
         });
     }
 
-    /// Shows how things stand `elapsed` after the start.
+    /// Updates the bar. `elapsed` is the time since the demo started.
     pub(super) fn show(&mut self, course: &Course, speed: f64, elapsed: Duration) {
         let concluded = course.decided() as u64;
         let since = elapsed.saturating_sub(self.last.1);
@@ -56,7 +56,7 @@ impl Progress {
         ));
     }
 
-    /// Prints a line above the progress line, or plainly without a terminal.
+    /// Prints a line above the progress bar, if there is one.
     pub(super) fn say(&self, line: &str) {
         match &self.bar {
             Some(bar) => bar.println(line),

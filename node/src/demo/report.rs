@@ -1,4 +1,4 @@
-//! The report of a demo: what became of the containers, whether the replicas agree, how fast it was.
+//! The demo's final report: container outcomes, replica consistency and timing.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::course::Course;
 use super::selective::SelectionReport;
 
-/// What a demo prints at its end. Field names are part of the command's interface.
+/// The final report. Field names are part of the command's JSON interface.
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
     pub(super) seed: u64,
@@ -22,7 +22,7 @@ pub(super) struct Report {
     /// SHA-256 over the sorted lines "container tier scores".
     pub(super) decisions_sha256: String,
     pub(super) truth: Truth,
-    /// With a scan budget only.
+    /// Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) selection: Option<SelectionReport>,
     pub(super) replicas: Vec<ReplicaState>,
@@ -30,7 +30,7 @@ pub(super) struct Report {
     pub(super) fenced_commands: u64,
     /// Barrier orders that a controller refused because it had seen a later one.
     pub(super) stale_barrier_orders: u64,
-    /// Real milliseconds from complete evidence to the conclusion, by the leader's stamps.
+    /// Wall-clock time from complete evidence to the conclusion, based on the leader's timestamps.
     pub(super) conclusion_latency_ms: Latency,
     /// Real milliseconds from a fault to the first conclusion of work that the failed node owned.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -44,17 +44,17 @@ pub(super) struct Report {
 pub(super) struct Containers {
     pub(super) announced: usize,
     pub(super) concluded: usize,
-    /// Decided by their selection, without a conclusion; with a scan budget only.
+    /// Containers decided by selection alone, without a conclusion. Present only if the demo has a scan budget.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) on_documents: Option<usize>,
     pub(super) lost: usize,
     pub(super) double_concluded: u64,
     pub(super) double_assigned: u64,
-    /// Looked at again before anybody decided.
+    /// Number of rescans.
     pub(super) second_looks: u64,
 }
 
-/// Decisions held against the simulated truth.
+/// Decision counts for compliant (`honest`) and threat containers, by the tiers in `order`.
 #[derive(Debug, Serialize)]
 pub(super) struct Truth {
     pub(super) honest: [u32; 3],
@@ -62,7 +62,7 @@ pub(super) struct Truth {
     pub(super) order: [&'static str; 3],
 }
 
-/// One replica at the end.
+/// The final state of a replica.
 #[derive(Debug, Serialize, PartialEq, Eq)]
 pub(super) struct ReplicaState {
     pub(super) node: u64,
@@ -79,11 +79,11 @@ pub(super) struct Latency {
 }
 
 impl Latency {
-    /// Real milliseconds from the port's.
+    /// Converts the measured latencies from port time to wall-clock time.
     pub(super) fn of(course: &Course, speed: f64) -> Self {
         let real = |quantile| {
             let port_ms = course.latency_ms(quantile).unwrap_or(0);
-            // A hundredth of a millisecond is finer than the stamps are.
+            // Round to 0.01 ms, which is finer than the timestamp resolution.
             (port_ms as f64 / speed * 100.0).round() / 100.0
         };
         Self {
@@ -93,7 +93,7 @@ impl Latency {
     }
 }
 
-/// Conclusions by tier, and the digest of them all.
+/// Returns the number of conclusions per tier, and a digest of all conclusions.
 pub(super) fn decisions(inspections: &[pb::Inspection]) -> (BTreeMap<&'static str, u64>, String) {
     let mut by_tier = BTreeMap::from([("release", 0), ("review", 0), ("exam", 0)]);
     let mut lines = Vec::new();
@@ -119,7 +119,6 @@ pub(super) fn decisions(inspections: &[pb::Inspection]) -> (BTreeMap<&'static st
     (by_tier, Digest::of(lines.concat().as_bytes()).to_string())
 }
 
-/// The word for a tier.
 pub(super) fn tier_word(tier: pb::Tier) -> &'static str {
     match tier {
         pb::Tier::Release => "release",
@@ -129,7 +128,6 @@ pub(super) fn tier_word(tier: pb::Tier) -> &'static str {
     }
 }
 
-/// Where each replica stands.
 pub(super) fn replica(status: &pb::GetNodeStatusResponse) -> Option<ReplicaState> {
     let node = status.node.as_ref()?;
     Some(ReplicaState {
@@ -141,7 +139,7 @@ pub(super) fn replica(status: &pb::GetNodeStatusResponse) -> Option<ReplicaState
 }
 
 impl Report {
-    /// Whether everything went as promised.
+    /// Returns whether all invariants held.
     pub(super) fn is_good(&self) -> bool {
         let containers = &self.containers;
         containers.lost == 0
@@ -150,7 +148,7 @@ impl Report {
             && self.replicas_agree
     }
 
-    /// For people.
+    /// Renders the report as human-readable text.
     pub(super) fn text(&self) -> String {
         let containers = &self.containers;
         let on_documents = containers.on_documents.map(|count| format!(", {count} on documents"));
@@ -169,7 +167,7 @@ impl Report {
             .collect();
         let again = match containers.second_looks {
             0 => String::new(),
-            count => format!(", {count} after a second look"),
+            count => format!(", {count} after a rescan"),
         };
         text += &format!(
             "decisions    {}{again}; sha256 {}\n",

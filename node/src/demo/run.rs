@@ -1,4 +1,4 @@
-//! The course of a demo: lay out, start, announce, measure, break, heal, report.
+//! Runs a demo: starts a local cluster, announces and scans containers, injects and heals faults, and prints a report.
 
 use std::cell::RefCell;
 use std::path::PathBuf;
@@ -37,21 +37,20 @@ use crate::certificates::Certificates;
 use crate::cli::{Cargo, DemoArgs, Format, Sensors};
 use crate::simulated_port::{Nodes, Port, announce_all, follow, start_devices};
 
-/// A demo that is not ready after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(30);
-/// A node that is back and not part of the cluster after this time is reported as it is.
+/// How long the final report waits for recovered nodes to rejoin the cluster.
 const REJOIN_WITHIN: Duration = Duration::from_secs(15);
-/// With `--until-done`, a demo in which nothing is concluded for so long has failed.
+/// With `--until-done`, the demo fails if no container is decided for this long.
 const STALLED_AFTER: Duration = Duration::from_secs(60);
-/// How long a node stays away that somebody else ended.
+/// Delay before restarting a node that the demo did not stop itself.
 const RESTART_AFTER: Duration = Duration::from_secs(5);
-/// Containers of a demo that goes on until it is ended; it starts again under other numbers when they have all come.
+/// Number of containers planned for a demo that runs until it is interrupted.
 const ENDLESS: u32 = 20_000;
 
-/// Runs a demo.
+/// Runs a demo. Returns exit code 12 if an invariant was violated.
 ///
 /// # Errors
-/// What kept it from working, or that a promise was broken.
+/// Fails if the demo cannot start or run to completion.
 pub async fn run(args: DemoArgs, format: Format) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     Cargo::chosen(args.cargo, args.sensors).map_err(|why| anyhow::anyhow!("--cargo: {why}"))?;
@@ -120,7 +119,7 @@ struct Demo<'a> {
     injected: Vec<Injected>,
     restarts: Vec<(u64, Instant)>,
     progress: Progress,
-    /// Until a drill needs all sensors.
+    /// The showcase's policy. Taken and replaced when a drill requires all sensors.
     visitors_policy: Option<Policy>,
     in_drill: bool,
 }
@@ -128,7 +127,7 @@ struct Demo<'a> {
 impl<'a> Demo<'a> {
     fn new(args: &'a DemoArgs, cluster: &'a mut Cluster, clock: PortClock, stop: CancellationToken) -> Self {
         let nodes = Nodes::new(&cluster.addresses());
-        // Prepared cases are rare, so they are chosen from a long plan.
+        // Visits that suit the showcase are rare, so it needs a large plan to choose from.
         let shows = Showcase::is_wanted(args);
         let count = args.containers.unwrap_or(ENDLESS).max(if shows { ENDLESS } else { 0 });
         let lanes = (args.lanes, args.sensors.outfit());
@@ -154,7 +153,7 @@ impl<'a> Demo<'a> {
         }
     }
 
-    /// Runs to the end; nothing to report when there is none.
+    /// Runs the demo and returns its report. Without `--until-done`, returns only on an error.
     async fn work(&mut self, started: Instant) -> anyhow::Result<Option<Report>> {
         if let days @ 1.. = past::days(self.args) {
             self.progress.starting(&format!("simulating {days} days of history"));
@@ -198,7 +197,7 @@ impl<'a> Demo<'a> {
                         showcase.take_in(&event, &self.port);
                     }
                     self.prepare_for_drill(&event.kind).await;
-                    // The simulated officer leaves the prepared cases to the visitor.
+                    // The simulated officer leaves the showcase's cases for the user to decide.
                     let prepared = self.showcase.as_ref().is_some_and(|showcase| showcase.has(&event.equipment));
                     if let Some(selective) = self.selective.as_mut().filter(|_| !prepared) {
                         selective.take_in(&event, &self.port);
@@ -241,7 +240,8 @@ impl<'a> Demo<'a> {
         self.report(started, ready_s).await.map(Some)
     }
 
-    /// A demo that reports counts only its own containers, and one with a number of containers keeps to that.
+    /// Sets up the scanner folder and the lane of installed scanners. Both add unplanned containers, so `--until-done`
+    /// disables both and `--containers` disables the lane.
     async fn install_scanners(&self) -> anyhow::Result<Option<InstalledLane>> {
         if !self.args.until_done {
             let registered = scanner::register(&self.cluster.addresses()).await;
@@ -273,7 +273,7 @@ impl<'a> Demo<'a> {
         }
     }
 
-    /// Waits until there is a leader, every node is up, every actor has a home and the newest cluster version is active.
+    /// Waits until there is a leader, all nodes are up, all actors are placed and the newest cluster version is active.
     async fn ready(&mut self, started: Instant) -> anyhow::Result<()> {
         let lanes = self.cluster.lanes.len();
         let mut last = "no node responds".to_owned();
@@ -306,9 +306,10 @@ impl<'a> Demo<'a> {
         )
     }
 
-    /// The policy that a new cluster starts with knows only the basic detectors; lanes with all of them get one that was
-    /// learned for them, before the first container comes. A scan budget adds a selection section to either. What the
-    /// prepared cases need follows the policy.
+    /// Activates the demo's policy before the first container arrives, then prepares the showcase.
+    ///
+    /// The initial policy covers only the basic detectors, so fully equipped lanes get a policy trained for all
+    /// detectors. A scan budget adds a selection section to either policy.
     async fn choose_policy(&mut self) -> anyhow::Result<()> {
         let selection = self.selective.as_ref().map(|selective| selective.section.clone());
         let (policy, reason) = match (self.args.sensors, &selection) {
@@ -337,7 +338,7 @@ impl<'a> Demo<'a> {
         }
     }
 
-    /// A drill that defines lanes of its own tests their detectors.
+    /// Makes all sensors required when a drill defines its own lanes, because such a drill tests their detectors.
     async fn prepare_for_drill(&mut self, event: &str) {
         self.in_drill = event == "drill_began" || (self.in_drill && event != "drill_ended");
         let Some(own) = self
@@ -357,7 +358,8 @@ impl<'a> Demo<'a> {
         }
     }
 
-    /// A refused examination fails a demo that reports. In an open-ended one, a person may have been faster.
+    /// Collects finished examinations. A refusal is fatal only with `--until-done`: in an open-ended demo, the user may
+    /// have decided the case first.
     fn collect_examinations(&mut self) -> anyhow::Result<()> {
         match self.selective.as_mut().map_or(Ok(()), Selective::collect) {
             Err(error) if !self.args.until_done => self.progress.say(&format!("{error:#}")),
@@ -366,8 +368,8 @@ impl<'a> Demo<'a> {
         Ok(())
     }
 
-    /// Waits until every node is part of the cluster again: one that was paused first has to learn that it was given up, and
-    /// what it still sends until then is fenced and belongs into the report.
+    /// Waits until all nodes have rejoined. A resumed node sends commands until it discovers that it was declared down.
+    /// Those commands are fenced, and the report must count them.
     async fn rejoined(&self) {
         let deadline = Instant::now() + REJOIN_WITHIN;
         while Instant::now() < deadline {
@@ -389,7 +391,7 @@ impl<'a> Demo<'a> {
             .map(|node| format!("node {} http://{}", node.id, node.address))
             .collect();
         self.progress.say(&format!(
-            "SIMULATED DATA. Ready after {ready_s:.1} s; {} port seconds pass in a real one; listening on loopback only, {}.",
+            "SIMULATED DATA. Ready after {ready_s:.1} s; {} port seconds per real second; listening on loopback only, {}.",
             self.clock.rate.speed,
             match self.cluster.certificates {
                 Some(_) => "encrypted with mTLS",
@@ -402,7 +404,7 @@ impl<'a> Demo<'a> {
             self.cluster.dir.display()
         ));
         self.progress.say(&format!(
-            "open lane  {spare} has no device: `portcullis lane replay --lane {}` brings one",
+            "open lane  {spare} has no device: `portcullis lane replay --lane {}` connects one",
             spare.0
         ));
         if !self.args.until_done {
@@ -464,7 +466,7 @@ impl<'a> Demo<'a> {
         self.faults.is_empty() && self.injected.iter().all(Injected::is_over)
     }
 
-    /// A node that somebody else ended comes back after a while, as a process under a supervisor would.
+    /// Restarts nodes that exited unexpectedly after a delay, as a process supervisor would.
     fn restart_ended(&mut self) -> anyhow::Result<()> {
         for node in self.cluster.ended()? {
             self.progress.say(&format!(
@@ -573,7 +575,7 @@ impl<'a> Demo<'a> {
         })
     }
 
-    /// Where the replicas stand, once they have caught up with each other.
+    /// Waits up to 15 s for the replicas to converge. Returns their states and whether they agree.
     async fn replicas(&self) -> (Vec<super::report::ReplicaState>, bool) {
         let deadline = Instant::now() + Duration::from_secs(15);
         loop {

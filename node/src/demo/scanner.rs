@@ -1,4 +1,4 @@
-//! The demo's installed scanner: a folder into which a visitor copies scans.
+//! The demo's installed scanner: a watched folder that the user can copy scans into.
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ pub(super) async fn register(addresses: &[String]) -> Result<(), Failure> {
     Cluster::new(addresses, TIMEOUT)?.ask(&request).await.map(drop)
 }
 
-/// Watches the folder, and adds a line for each container that was scanned.
+/// Watches the folder and appends a message to `lines` for each scanned container.
 pub(super) async fn run(addresses: Vec<String>, demo: PathBuf, lines: &RefCell<Vec<String>>) -> Result<(), Failure> {
     let first = addresses.first().cloned().unwrap_or_default();
     let told = |file: &str, response: &pb::SubmitScanResponse| {

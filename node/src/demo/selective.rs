@@ -1,4 +1,5 @@
-//! A demo with a scan budget: sends the simulated officer to held containers, and reports what selection caught and missed.
+//! Scan budget support for the demo. A simulated officer examines held containers, and the report counts the threats
+//! that selection caught and missed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,10 +14,10 @@ use tokio::task::JoinSet;
 
 use crate::simulated_port::{Happened, Port, examine};
 
-/// The selections and examinations of a demo.
+/// Tracks the demo's selections and running examinations.
 pub(super) struct Selective {
     pub(super) section: SelectionPolicy,
-    /// The kinds of each inspection's grounds.
+    /// The kinds of selection reasons, such as `random` or `budget`, by inspection number.
     grounds: BTreeMap<u64, Vec<String>>,
     examinations: JoinSet<anyhow::Result<()>>,
 }
@@ -31,8 +32,8 @@ impl Selective {
         }
     }
 
-    /// Notes a selection, and has a container examined that its first selection or its conclusion holds. Later referrals are
-    /// left to the person who made them.
+    /// Records a selection, and starts an examination if the container's first selection or its conclusion requires
+    /// one. Later referrals are left to the user who made them.
     pub(super) fn take_in(&mut self, event: &Happened, port: &Arc<Port>) {
         let Some(&no) = event.inspections.first() else { return };
         let again = (event.grounds.clone()).is_some_and(|grounds| self.grounds.insert(no, grounds).is_some());
@@ -47,10 +48,10 @@ impl Selective {
         }
     }
 
-    /// Collects the examinations that have ended.
+    /// Joins the examination tasks that have finished.
     ///
     /// # Errors
-    /// When one was refused.
+    /// Fails if the cluster refused an examination.
     pub(super) fn collect(&mut self) -> anyhow::Result<()> {
         while let Some(ended) = self.examinations.try_join_next() {
             ended??;
@@ -98,7 +99,7 @@ impl Selective {
     }
 }
 
-/// The part of the report about selection. Field names are part of the command's interface.
+/// The selection section of the report. Field names are part of the command's JSON interface.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct SelectionReport {
     /// Containers by channel.
@@ -106,7 +107,7 @@ pub(super) struct SelectionReport {
     budget_percent: f64,
     /// The share that was selected at random or by risk.
     budget_used_percent: f64,
-    /// The same with mandatory selections, which come on top of the budget.
+    /// `budget_used_percent` plus mandatory selections, which do not count against the budget.
     scanned_percent: f64,
     random: u32,
     by_risk: u32,
@@ -116,7 +117,7 @@ pub(super) struct SelectionReport {
     threats: Threats,
 }
 
-/// What became of the containers that hide a threat.
+/// Outcomes of the containers that conceal a threat.
 #[derive(Debug, Default, Serialize)]
 struct Threats {
     /// Found by an examination.
@@ -140,7 +141,7 @@ impl Threats {
 }
 
 impl SelectionReport {
-    /// The lines of the table.
+    /// Renders this section as lines of the text report.
     pub(super) fn text(&self) -> String {
         let count = |channel: Channel| format!("{} {}", self.channels[channel.as_str()], channel.as_str());
         let threats = &self.threats;

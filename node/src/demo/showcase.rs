@@ -1,5 +1,5 @@
-//! What an open-ended demo prepares, so that every page of the console has something to show. The containers are visits of the
-//! simulated port that arrive early; they are scanned and judged like any other.
+//! Example cases that populate every console page in an open-ended demo. They are visits from the simulated port's plan
+//! that arrive early, and are scanned and assessed like any other.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -17,14 +17,14 @@ use super::vessels::{AT_SEA_CONTAINERS, Reporter, documents_at_sea, on_vessel};
 use crate::cli::{DemoArgs, Sensors};
 use crate::simulated_port::{Happened, Nodes, Port, announce, announcement, demo_context, with_names};
 
-/// A demo with fewer containers has no prepared cases.
+/// Demos with fewer containers have no showcase.
 const CONTAINERS_MIN: u32 = 20;
-/// The shadow policy sends containers to review this much earlier, in milli-decibans.
+/// Amount by which the shadow policy lowers the review thresholds, in milli-decibans.
 const SHADOW_SHIFT: i32 = 4_000;
 
 const FRUIT_IMPORTER: &str = "Lindqvarn Fruit Import AB";
 const FRUIT_ORIGINS: [&str; 4] = ["CO", "CR", "EC", "PA"];
-/// A spelling of a name on `WATCH_LIST`.
+/// A variant spelling of a name on `WATCH_LIST`.
 const LISTED_IMPORTER: &str = "Sarwenko Shipping Group";
 const WATCH_LIST: &str = "Name,Type,Aliases,Reason,Address,Country,Registration number
 Zarvenko Shipping LLC,company,Brellik Marine,undervaluation,\"12 Tern Quay, Limassol\",CY,HE90417733
@@ -34,33 +34,34 @@ Quillon Star,vessel,,tip-off,,,
 const SAFETY_INSTRUCTION: &str = "Do not open the container. Keep people 30 m away, and have the truck parked in isolation bay R1. \
     Call the radiation protection officer on extension 555. (An example: each port sets its own instruction.)";
 
-/// The prepared cases. One that the port's plan does not have is left out.
+/// The example cases. A case is omitted if the port's plan has no suitable visit.
 pub(super) struct Showcase {
-    /// The visits that arrive at once, with their names.
+    /// Visits that arrive immediately, with party names filled in.
     early: Vec<Visit>,
-    /// They arrive next, and their scans wait for an analyst.
+    /// Visits that arrive after `early`. Their scans wait for an image analyst.
     to_read: Vec<Visit>,
-    /// One of the early ones, which is put on hold.
+    /// Container number of the early visit that is put on hold.
     held: Option<String>,
-    /// It arrives when somebody puts it on hold.
+    /// A visit that arrives once the user puts its container on hold.
     tip_off: Option<Visit>,
-    /// It is on hold and never arrives.
+    /// A visit that is on hold and never arrives.
     awaited: Option<Visit>,
-    /// They come days later, on the vessels at sea.
+    /// Visits on vessels that are still days from the port.
     at_sea: Vec<Visit>,
-    /// None in a demo that keeps to a number of containers.
+    /// `None` if the demo has a fixed number of containers.
     reporter: Option<Reporter>,
 }
 
 impl Showcase {
-    /// A demo that reports on its containers keeps to its plan, and the cases need every sensor.
+    /// Returns whether the demo has a showcase. An `--until-done` demo must follow its plan exactly, and the example
+    /// cases need all sensors.
     pub(super) fn is_wanted(args: &DemoArgs) -> bool {
         !args.until_done && args.sensors == Sensors::All && args.containers.is_none_or(|count| count >= CONTAINERS_MIN)
     }
 
     pub(super) fn choose(plan: &PortPlan) -> Self {
         let mut pool: Vec<&Visit> = plan.visits().iter().filter(|visit| is_plain(visit)).collect();
-        // Takes the visit with the highest score, among those that have one.
+        // Removes the highest-scoring visit from the pool. A score of `None` excludes a visit.
         let mut take = |importer: Option<&str>, score: &dyn Fn(&Visit) -> Option<u64>| {
             let scores = pool
                 .iter()
@@ -117,14 +118,14 @@ impl Showcase {
         }
     }
 
-    /// Sends the documents of the vessels at sea, and from now on reports the discharge of the other containers.
+    /// Sends the documents of the vessels at sea, and starts reporting the discharge of the other containers.
     pub(super) fn start_vessels(&mut self, port: &Arc<Port>) {
         let documents = documents_at_sea(&self.at_sea, port.plan.options().starts_at);
         let early = self.visits().map(|visit| visit.equipment.to_string()).collect();
         self.reporter = Some(Reporter::start(port.clone(), documents, early));
     }
 
-    /// What the terminal announces: the prepared cases, and then the rest of the plan.
+    /// Returns the visits to announce: the example cases, then the rest of the plan.
     pub(super) fn arrivals(&self, port: Arc<Port>, count: u32) -> impl Iterator<Item = Visit> + use<> {
         let taken: Vec<u32> = self.visits().chain(&self.at_sea).map(|visit| visit.index).collect();
         let others = (0..port.plan.visits().len()).filter(move |at| !taken.contains(&(*at as u32)));
@@ -154,8 +155,8 @@ impl Showcase {
         self.tip_off.as_ref().map(|visit| visit.equipment.as_str())
     }
 
-    /// Announces the container of the tip-off once it is on hold. Announcing is idempotent. Reports discharges, and has the air of the
-    /// held container measured.
+    /// Reacts to a log event: records an air measurement for the held container, reports discharges, and announces the
+    /// tip-off container once it is on hold. Announcing is idempotent.
     pub(super) fn take_in(&self, event: &Happened, port: &Arc<Port>) {
         if event.kind == "announced"
             && self.held.as_ref() == Some(&event.equipment)
@@ -227,7 +228,7 @@ impl Showcase {
         start_shadow(nodes, active).await.context("starting the shadow policy")
     }
 
-    /// Adds the targeting rules, one of which the policy names.
+    /// Adds the targeting rules, including `READING_RULE`, which the policy refers to.
     pub(super) async fn add_rules(&self, nodes: &Nodes, active: &Policy) -> anyhow::Result<()> {
         for rule in self.rules(active) {
             let request = pb::AddRuleRequest {
@@ -276,7 +277,7 @@ impl Showcase {
     }
 }
 
-/// Adds an address and a registration number, which tell the importer from the listed company.
+/// Adds an address and a registration number that distinguish the importer from the company on the watch list.
 fn with_importers_details(mut visit: Visit) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     let details = PartyDetails {
@@ -295,7 +296,7 @@ fn with_importers_details(mut visit: Visit) -> Visit {
     visit
 }
 
-/// An officer's meter finds a fumigant that nobody declared.
+/// Records an air measurement that shows an undeclared fumigant.
 async fn measure_air(port: Arc<Port>, inspection: u64) {
     let gas = |gas: &str, ppm, detection_limit| pb::GasReading {
         gas: gas.to_owned(),
@@ -338,7 +339,8 @@ async fn start_shadow(nodes: &Nodes, active: &Policy) -> Result<(), tonic::Statu
     nodes.write(&start).await
 }
 
-/// Nothing distracts from what the case is to show: the number is in order, and so is the declared mass.
+/// Returns whether the visit is free of distractions: it has a valid number, an accurate declared mass and at most one
+/// threat.
 fn is_plain(visit: &Visit) -> bool {
     let truth = &visit.truth;
     visit.equipment.findings().is_empty()

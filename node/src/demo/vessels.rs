@@ -1,7 +1,8 @@
-//! The demo's invented vessels and their EDIFACT messages.
+//! The demo's fictional vessels and their EDIFACT messages.
 //!
-//! The plan's containers are announced with their call and bill, because EDIFACT lacks fields that the risk models read. An
-//! open-ended demo also reports their discharge, and has two vessels at sea that are known from EDIFACT alone.
+//! Planned containers are announced through the API, with their vessel call and bill of lading, because EDIFACT lacks
+//! fields that the risk models need. An open-ended demo also reports their discharge, and adds two vessels at sea that
+//! are described only by EDIFACT messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,15 +26,16 @@ const FLEET: [(&str, &str); 5] = [
     ("JADE GANNET", "ZZE505"),
 ];
 const PORT: &str = "NLRTM";
-/// Port time between two calls.
+/// Interval between vessel calls, in port time.
 const CALL_EVERY_MS: u64 = 3_600_000;
-/// The calls that are at sea when the demo starts, 3 and 5 days ahead, and how many of their containers have a manifest.
+/// The calls of the vessels at sea, due 3 and 5 days after the demo starts, each with the number of containers that
+/// have a manifest.
 const AT_SEA: [(Call, usize); 2] = [(Call(72), 9), (Call(123), 0)];
 const ON_EACH_VESSEL_AT_SEA: usize = 12;
-/// Containers of the vessels at sea.
+/// Total number of containers on the vessels at sea.
 pub(super) const AT_SEA_CONTAINERS: usize = AT_SEA.len() * ON_EACH_VESSEL_AT_SEA;
 const CONTAINERS_OF_A_BILL: usize = 3;
-/// Real time for which discharges are collected into one report.
+/// Wall-clock interval over which discharges are batched into one report.
 const REPORT_EVERY: Duration = Duration::from_secs(3);
 
 /// A vessel call, numbered from the start of the demo.
@@ -56,7 +58,7 @@ impl Call {
         }
     }
 
-    /// An interchange with one message about this call. `place` qualifies the port.
+    /// Builds an interchange with one message about this call. `place` is the qualifier of the port's LOC segment.
     fn message(self, start: Timestamp, (kind, document, place): (&str, &str, u8), body: &str) -> String {
         let call = self.details(start);
         let arrival = call.arrives_at.and_then(|at| i64::try_from(at.0).ok());
@@ -72,7 +74,8 @@ impl Call {
     }
 }
 
-/// The visit with its call and a bill of its own, so that a find stops no other container of the plan.
+/// Adds a vessel call and a bill of lading to the visit. Each visit gets a separate bill, so that contraband found in
+/// one container does not put others on hold.
 pub(super) fn on_vessel(mut visit: Visit, start: Timestamp) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     let bill = BillNo::new(&format!("EXL26{:06}", visit.index + 1)).ok();
@@ -88,7 +91,7 @@ pub(super) fn on_vessel(mut visit: Visit, start: Timestamp) -> Visit {
     visit
 }
 
-/// The stowage plans and manifests of the vessels at sea, which carry these laden containers.
+/// Builds the stowage plans and manifests of the vessels at sea, which carry the laden containers in `visits`.
 pub(super) fn documents_at_sea(visits: &[Visit], start: Timestamp) -> Vec<String> {
     let mut documents = Vec::new();
     for ((call, declared), visits) in AT_SEA.into_iter().zip(visits.chunks(ON_EACH_VESSEL_AT_SEA)) {
@@ -112,7 +115,7 @@ fn equipment(visit: &Visit) -> String {
     format!("EQD+CN+{}+{}++3+{load}'", visit.equipment, manifest.size_type)
 }
 
-/// One bill, with the parties of its first container.
+/// Builds the segments of one bill of lading, using the parties of its first container.
 fn consignment(number: u32, visits: &[Visit]) -> String {
     let mut segments = vec![format!("CNI+{number}'RFF+BM:EXL2690000{number}'LOC+11+{PORT}'")];
     let first = visits.iter().take(1);
@@ -140,19 +143,19 @@ fn consignment(number: u32, visits: &[Visit]) -> String {
     segments.concat()
 }
 
-/// A text without EDIFACT's separators.
+/// Replaces EDIFACT separators with spaces.
 fn plain(text: &str) -> String {
     text.replace(['\'', '+', ':', '?'], " ")
 }
 
-/// Sends documents and discharge reports in the background. A failure is logged: the demo goes on without them.
+/// Sends documents and discharge reports in the background. Failures are logged and do not stop the demo.
 pub(super) struct Reporter {
     early: BTreeSet<String>,
     discharged: mpsc::UnboundedSender<(Call, String)>,
 }
 
 impl Reporter {
-    /// `early` containers come with the first call, whatever the plan says.
+    /// Spawns the background task. Containers in `early` are reported with the first call, regardless of the plan.
     pub(super) fn start(port: Arc<Port>, documents: Vec<String>, early: BTreeSet<String>) -> Self {
         let (discharged, mut queue) = mpsc::unbounded_channel::<(Call, String)>();
         tokio::spawn(async move {
@@ -177,13 +180,13 @@ impl Reporter {
         Self { early, discharged }
     }
 
-    /// Has the discharge of an announced container reported.
+    /// Queues a discharge report for an announced container.
     pub(super) fn discharge(&self, visit: &Visit) {
         let call = match self.early.contains(visit.equipment.as_str()) {
             true => Call(0),
             false => Call::of(visit),
         };
-        // The receiver ends only with the demo.
+        // The receiver is dropped only when the demo stops.
         let _ = self.discharged.send((call, equipment(visit)));
     }
 }

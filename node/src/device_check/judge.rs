@@ -1,4 +1,4 @@
-//! What is wrong with what a driver said, in sentences for whoever wrote it.
+//! Checks a driver's recorded traffic against the device protocol, and suggests a fix for each problem.
 
 use std::time::Duration;
 
@@ -12,16 +12,16 @@ use prost::Message as _;
 use super::phantom::Phantom;
 use super::tap::{Heard, HeardReading};
 
-/// A pong takes no longer, by contract.
+/// The longest pong latency that the protocol allows.
 const PONG_WITHIN: Duration = Duration::from_secs(5);
-/// A clock that is off by more deserves a word.
+/// Clock skew above this value is graded as a warning.
 const CLOCK_ADVICE_MS: u64 = 10_000;
 
-/// How something is.
+/// The outcome of a check, in order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Grade {
     Good,
-    /// It works, and would work better.
+    /// The driver works, but could be improved.
     Advice,
     Wrong,
 }
@@ -36,13 +36,13 @@ impl Grade {
     }
 }
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Check {
     pub(super) name: String,
     pub(super) grade: Grade,
     pub(super) found: String,
-    /// How to mend it; empty if nothing is to be mended.
+    /// The suggested fix, or empty if none is needed.
     pub(super) mend: String,
 }
 
@@ -70,7 +70,7 @@ impl Check {
     }
 }
 
-/// Judges a conversation between a driver and its lane.
+/// Runs all checks on the traffic between a driver and its lane.
 pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>) -> Vec<Check> {
     let Some(hello) = &heard.hello else {
         let mend = "open `LaneService.Attach` at the endpoint, and send `hello` first";
@@ -91,7 +91,7 @@ pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>
         checks.push(Check::wrong(
             "pass",
             found,
-            "report the container with `arrived`, by its id, once it stands there",
+            "report the container with `arrived`, by its id, once it is in position",
         ));
         checks.extend(refusals(heard));
         return checks;
@@ -110,7 +110,7 @@ pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>
         .collect();
     if readable.len() < bodies.len() {
         let found = format!(
-            "{} of {} are no `ReadingBody`",
+            "{} of {} are not a valid `ReadingBody`",
             bodies.len() - readable.len(),
             bodies.len()
         );
@@ -130,11 +130,11 @@ pub(super) fn judge(heard: &Heard, key: &VerifyingKey, phantom: Option<&Phantom>
     checks.push(pass(start, &of_pass));
     checks.push(samples(&of_pass));
     checks.push(match heard.ended {
-        true => Check::good("end", "`pass_ended` came"),
+        true => Check::good("end", "`pass_ended` was received"),
         false => Check::wrong(
             "end",
-            "`pass_ended` never came",
-            "send it after the last reading, and at once after `stop_pass`; the pass waits for it",
+            "`pass_ended` was not received",
+            "send it after the last reading, and immediately after `stop_pass`; the pass waits for it",
         ),
     });
     checks.extend(refusals(heard));
@@ -163,7 +163,7 @@ fn attach(heard: &Heard, hello: &pb::Hello) -> Check {
             "send the lane and device IDs that this check prints",
         ),
         _ if hello.boot == 0 => {
-            let mend = "count the starts of the device in a file, from 1; readings of an older start are refused";
+            let mend = "persist a boot counter that starts at 1; readings from an earlier boot are refused";
             Check::wrong("attach", who, mend)
         }
         _ => Check::good("attach", who),
@@ -186,7 +186,7 @@ fn pongs(heard: &Heard) -> Check {
     Check::wrong("pongs", found, mend)
 }
 
-/// What else a driver may have signed, and how to mend it.
+/// Returns payloads that a driver might sign by mistake, each with a description of the mistake.
 fn mistaken_for(body: &[u8]) -> [(Vec<u8>, &'static str); 5] {
     use portcullis_domain::id::Digest;
     let with = |context: &[u8]| [context, body].concat();
@@ -234,14 +234,14 @@ fn signatures(readings: &[HeardReading], key: &VerifyingKey) -> Check {
     Check::wrong(
         "signatures",
         format!("{count} of {} do not verify: {why}", readings.len()),
-        "sign SHA-256(\"portcullis.reading.v1\", a zero byte, body) with Ed25519, and send the very bytes that were signed",
+        "sign SHA-256(\"portcullis.reading.v1\", a zero byte, body) with Ed25519, and send the exact bytes that were signed",
     )
 }
 
 fn numbers(hello: &pb::Hello, readings: &[(&HeardReading, &pb::ReadingBody)]) -> Check {
-    let mend = "use the `boot` of `hello`, and count `sequence` up by one with each reading, from 1";
+    let mend = "use the `boot` of `hello`, and increment `sequence` with each reading, starting at 1";
     if let Some((_, body)) = readings.iter().find(|(_, body)| body.boot != hello.boot) {
-        let found = format!("a reading is of boot {}, `hello` of {}", body.boot, hello.boot);
+        let found = format!("a reading has boot {}, but `hello` has {}", body.boot, hello.boot);
         return Check::wrong("numbers", found, mend);
     }
     let sequences = readings.iter().map(|(_, body)| body.sequence);
@@ -277,12 +277,12 @@ fn clock(readings: &[(&HeardReading, &pb::ReadingBody)]) -> Check {
     } else if off_ms > CAPTURE_OFF_MAX_MS {
         (
             Grade::Wrong,
-            "set the clock by NTP, or by `ClusterService.GetStatus`, which tells the port's time",
+            "set the clock by NTP, or by `ClusterService.GetStatus`, which returns the port's time",
         )
     } else if off_ms > CLOCK_ADVICE_MS {
         (
             Grade::Advice,
-            "5 minutes are allowed; readings that waited may be older than they look here",
+            "5 minutes are allowed; buffered readings may be older than shown here",
         )
     } else {
         (Grade::Good, "")
@@ -305,7 +305,7 @@ fn pass(start: &pb::StartPass, readings: &[&pb::ReadingBody]) -> Check {
             Check::wrong("pass", found, mend)
         }
         Some(_) => {
-            let found = "readings do not name their pass, so that those of a pass that broke off may enter the next";
+            let found = "readings do not set `pass`, so readings from an aborted pass may end up in the next pass";
             Check::new("pass", Grade::Advice, found, mend)
         }
         None => Check::good("pass", format!("inspection {}, pass {}", start.inspection, start.pass)),
@@ -318,22 +318,22 @@ fn samples(readings: &[&pb::ReadingBody]) -> Check {
         return Check::wrong(
             "samples",
             "none received",
-            "send what is measured while the container is there",
+            "send readings while the container is in the lane",
         );
     };
     if numbers.contains(&0) || !numbers.is_sorted() {
-        let mend = "number the time slices of the pass from 1, the same for all devices of the lane; never go back";
+        let mend = "number the time slices of the pass upwards from 1, identically on all devices of the lane";
         let found = if numbers.is_sorted() {
             "they begin with 0"
         } else {
-            "they go back"
+            "they are out of order"
         };
         return Check::wrong("samples", found, mend);
     }
     Check::good("samples", format!("{first} to {last}"))
 }
 
-/// What the lane refused, once for each reason.
+/// Reports the readings that the lane refused, with one check per reason.
 fn refusals(heard: &Heard) -> Vec<Check> {
     let mut checks: Vec<Check> = Vec::new();
     for refused in &heard.refused {
@@ -357,10 +357,10 @@ fn refusals(heard: &Heard) -> Vec<Check> {
     checks
 }
 
-/// What was odd about the readings, as the lane reports it to the device.
+/// Converts the lane's pass report into checks: one for the quality of the view, and a warning per finding.
 fn findings(heard: &Heard) -> Vec<Check> {
     let Some(report) = &heard.report else {
-        let mend = "see that the pass is ended, and look at the log of the driver";
+        let mend = "make sure that the driver ends the pass, and check its log";
         return vec![Check::wrong("report", "the pass did not end in time", mend)];
     };
     let view = match report.ability() {
@@ -448,7 +448,7 @@ mod tests {
         }
     }
 
-    /// What is wrong, with how to mend it.
+    /// Returns a line for each failed check, including its fix.
     fn wrong(heard: &Heard) -> Vec<String> {
         let checks = judge(heard, &key().verifying_key(), None).into_iter();
         let wrong = checks.filter(|check| check.grade == Grade::Wrong);

@@ -1,7 +1,8 @@
-//! `portcullis device check`: a vendor's driver against a lane on this machine, with a phantom whose readings are known.
+//! `portcullis device check`: tests a vendor's driver against a local lane, using a phantom (a test object with known
+//! readings).
 //!
-//! The lane is a real one, of a node of its own. `tap` stands between the two and takes down what they tell each other;
-//! `judge` says what is wrong with it, and `phantom` compares what the device measured with what was there.
+//! A temporary node runs a real lane. `tap` proxies and records the traffic between driver and lane, `checks` validates
+//! that traffic, and `phantom` compares the measurements with the expected values.
 
 mod judge;
 mod phantom;
@@ -33,18 +34,18 @@ use crate::layout::Column;
 
 const TERMINAL: &str = "T1";
 const LANE: u32 = 1;
-/// The container that the phantom stands for.
+/// The phantom's container number.
 const CONTAINER: &str = "MSKU1234565";
-/// The node serves and has announced the container after this time, or something is wrong with this machine.
+/// Time limit for the node to start and accept the container's announcement.
 const READY_WITHIN: Duration = Duration::from_secs(30);
 const CALL: Duration = Duration::from_secs(3);
-/// After the pass the order to the barrier comes, which a driver may wait for.
+/// How long to wait after the pass for the barrier order, which the driver may be expecting.
 const BARRIER_WITHIN: Duration = Duration::from_secs(10);
 
 /// Checks a driver.
 ///
 /// # Errors
-/// What kept the check from being made. What is wrong with the driver is its result.
+/// Fails if the check cannot run. Problems with the driver are reported through the output and exit code instead.
 pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow::Result<ExitCode> {
     let dir = args
         .dir
@@ -75,7 +76,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     let mut nodes = Server::nodes(data.path(), cluster, &[(1, behind)].into(), &[], |config| {
         "device-check".clone_into(&mut config.cluster.name);
         config.lanes = vec![spec.clone()];
-        // Drivers that ask where the lane runs are to come back here.
+        // Advertise the tap's address, so that a driver that looks up the lane's node still connects through the tap.
         for peer in &mut config.cluster.peers {
             peer.address = PeerAddress::from(address);
         }
@@ -114,7 +115,8 @@ pub(crate) async fn run(global: &GlobalOptions, args: DeviceCheckArgs) -> anyhow
     })
 }
 
-/// The key that readings are checked with, and where the private one is, if it was made here.
+/// Returns the key for verifying readings. Without `--public-key`, loads or generates a key pair and also returns the
+/// path of the private key.
 fn key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(VerifyingKey, Option<PathBuf>)> {
     if let Some(text) = &args.public_key {
         let bytes = hex::decode(text.trim()).ok().and_then(|bytes| bytes.try_into().ok());
@@ -130,7 +132,7 @@ fn key(args: &DeviceCheckArgs, dir: &std::path::Path) -> anyhow::Result<(Verifyi
     Ok((SigningKey::from_bytes(&seed).verifying_key(), Some(file)))
 }
 
-/// Announces the container, once the node serves.
+/// Announces the container, retrying until the node is ready.
 async fn announce(node: &Channel) -> anyhow::Result<()> {
     let request = pb::AnnounceRequest {
         context: Some(pb::RequestContext {
@@ -157,7 +159,7 @@ async fn announce(node: &Channel) -> anyhow::Result<()> {
     }
 }
 
-/// Says how the driver is to be started.
+/// Prints instructions for starting the driver.
 fn tell(
     args: &DeviceCheckArgs,
     device: &DeviceId,
@@ -186,7 +188,7 @@ fn tell(
     }
 }
 
-/// Waits until a pass is over, or nothing came of it in time.
+/// Waits up to `time_limit` for a pass to end, then for the barrier order unless the pass was aborted.
 async fn watch(tap: &Tap, patience: Duration) {
     if timeout(patience, tap.until(|heard| heard.report.is_some()))
         .await

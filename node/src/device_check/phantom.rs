@@ -1,4 +1,5 @@
-//! Phantoms: things whose readings are known, as files that a driver plays, and what it made of them.
+//! Phantoms: test objects with known readings. Writes a phantom as a file for the driver to replay, and compares the
+//! driver's readings with the expected values.
 
 use std::path::{Path, PathBuf};
 
@@ -11,20 +12,20 @@ use super::CONTAINER;
 use super::judge::{Check, Grade};
 use super::picture::{self, Picture, Recognition};
 
-/// A slice of the radiation phantom, seconds, and how many come before and during the pass.
+/// Duration of one time slice of the radiation phantom, in seconds.
 const SLICE_S: f64 = 0.2;
 const BACKGROUND_SLICES: usize = 50;
 const PASS_SLICES: usize = 60;
-/// What the truck of the phantom weighs, kilograms, and how fast it drives, millimetres a second.
+/// Gross mass of the weighbridge phantom's truck.
 const GROSS_KG: i64 = 32_480;
 const VEHICLE_KG: i64 = 14_520;
 const SPEED_MM_S: u32 = 1_400;
-/// How sure the camera is of the number, thousandths.
+/// Confidence of the OCR phantom's container number.
 const CONFIDENCE_PERMILLE: u32 = 970;
-/// A figure may be off by this share and still be the phantom's.
+/// Maximum relative error between a reported value and the expected value.
 const TOLERANCE: f64 = 0.1;
 
-/// What a device is to measure.
+/// The test object for a modality.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phantom {
     Radiation,
@@ -33,7 +34,7 @@ pub(super) enum Phantom {
     Ocr,
 }
 
-/// What is declared about the container.
+/// Returns the manifest of the phantom's container.
 pub(super) fn manifest() -> pb::Manifest {
     pb::Manifest {
         goods: vec![pb::GoodsItem {
@@ -51,7 +52,7 @@ pub(super) fn manifest() -> pb::Manifest {
     }
 }
 
-/// Counts of a slice of the pass: gamma rays and neutrons. Something weak stands in the front third.
+/// Returns the gamma and neutron counts of a time slice. The front third of the container holds a weak source.
 fn counts(slice: usize) -> (u32, u32) {
     let wobble = (slice * 7 % 13) as u32;
     let more = if (10..20).contains(&slice) { 60 } else { 0 };
@@ -59,7 +60,7 @@ fn counts(slice: usize) -> (u32, u32) {
 }
 
 impl Phantom {
-    /// The one for a modality; none for those that are judged by what the lane finds.
+    /// Returns `None` if the modality has no phantom. Its measurements are then checked only by the lane.
     pub(super) fn of(modality: Modality) -> Option<Self> {
         match modality {
             Modality::Radiation => Some(Self::Radiation),
@@ -75,11 +76,11 @@ impl Phantom {
         }
     }
 
-    /// What it is, for whoever has to measure it.
+    /// Describes the phantom for the driver's developer.
     pub(super) fn description(self) -> String {
         match self {
             Self::Radiation => format!(
-                "  lines of seconds, gamma counts and neutron counts. What stands before the empty line was counted with\n  \
+                "  lines of seconds, gamma counts and neutron counts. Lines before the empty line were measured with\n  \
                  nothing in the portal ({BACKGROUND_SLICES} slices); the other {PASS_SLICES} are the pass"
             ),
             Self::Radiography => format!(
@@ -93,11 +94,11 @@ impl Phantom {
                 picture::ROWS.end,
             ),
             Self::Weighbridge => "  one weighing of a truck".to_owned(),
-            Self::Ocr => "what a camera read, with its confidence".to_owned(),
+            Self::Ocr => "a recognised container number, with its confidence".to_owned(),
         }
     }
 
-    /// Writes the file that the driver plays.
+    /// Writes the file that the driver replays, and returns its path.
     pub(super) fn write(self, dir: &Path) -> anyhow::Result<PathBuf> {
         let (name, bytes) = match self {
             Self::Radiation => ("phantom.txt", self.lines().into_bytes()),
@@ -126,7 +127,7 @@ impl Phantom {
         format!("{background}\n{pass}")
     }
 
-    /// What is wrong with the readings of a pass in which it was measured.
+    /// Compares the readings of a pass with this phantom's expected values.
     pub(super) fn compare(self, readings: &[pb::ReadingBody]) -> Vec<Check> {
         let contents = readings.iter().filter_map(|body| body.content.as_ref());
         match self {
@@ -147,7 +148,7 @@ fn nothing(what: &str) -> Vec<Check> {
     )]
 }
 
-/// Compares a figure with that of the phantom, and knows it again in units that are not those of the contract.
+/// Compares a value with the phantom's. `wrong_units` lists the scale factors and names of likely unit mistakes.
 fn figure(field: &str, found: f64, expected: f64, unit: &str, others: &[(f64, &str)]) -> Check {
     let ratio = found / expected;
     let is = |factor: f64| (ratio / factor - 1.0).abs() <= TOLERANCE;
@@ -155,9 +156,9 @@ fn figure(field: &str, found: f64, expected: f64, unit: &str, others: &[(f64, &s
         _ if is(1.0) => (Grade::Good, format!("{found}")),
         Some((_, other)) => (
             Grade::Wrong,
-            format!("{found}, which looks like {other}; {expected} was there"),
+            format!("{found}, which looks like {other}; expected {expected}"),
         ),
-        None => (Grade::Wrong, format!("{found}; {expected} was there")),
+        None => (Grade::Wrong, format!("{found}; expected {expected}")),
     };
     let mend = match grade {
         Grade::Wrong => format!("send `{field}` in {unit}"),
@@ -186,7 +187,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         counts.sum::<u64>() as f64
     };
     let (gamma, neutron) = (sum(pb::RadiationKind::Gamma), sum(pb::RadiationKind::Neutron));
-    // The lane may have had enough before the end.
+    // The lane may have stopped the pass early.
     let slices = samples.len().min(PASS_SLICES);
     let expected = (0..slices).map(counts).fold((0.0, 0.0), |sum, (gamma, neutron)| {
         (sum.0 + f64::from(gamma), sum.1 + f64::from(neutron))
@@ -207,7 +208,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
             "kind",
             Grade::Wrong,
             found,
-            "say of each detector which of the two it counts",
+            "set each detector's `kind` to the radiation that it counts",
         ));
     } else {
         checks.push(figure(
@@ -226,7 +227,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         ));
     }
     checks.push(match background {
-        true => Check::good("background", "it came before the pass"),
+        true => Check::good("background", "received before the pass"),
         false => Check::new(
             "background",
             Grade::Advice,
@@ -240,7 +241,7 @@ fn radiation<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
 fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     let strips: Vec<&pb::ImageStrip> = contents
         .filter_map(|content| match content {
-            // The lane refuses others, and says so.
+            // The lane refuses strips that exceed the limits, which is reported separately.
             Content::ImageStrip(strip) if picture::is_within_limits(strip) => Some(strip),
             _ => None,
         })
@@ -250,7 +251,7 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
     };
     let mut checks = match Picture::judge(&strips) {
         Recognition::Phantom(mistakes, level) if mistakes.is_empty() => vec![
-            Check::good("orientation", "front end first, top first, as the phantom stands"),
+            Check::good("orientation", "front end first, top first, matching the phantom"),
             open_beam(f64::from(level) * picture::OPEN),
         ],
         Recognition::Phantom(mistakes, _) => mistakes
@@ -264,7 +265,7 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
             "phantom",
             Grade::Wrong,
             "the image does not look like the phantom, whichever way it is read",
-            "see that all columns come, each strip with its `first_column`; with another object use --no-phantom",
+            "send all columns, each strip with its `first_column`; with another object use --no-phantom",
         )],
     };
     let columns = strips
@@ -283,13 +284,13 @@ fn radiography<'a>(contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
             "container_rows",
             Grade::Advice,
             "not given",
-            "say which rows show the container; without them the view is degraded",
+            "specify which rows show the container; without them the view is degraded",
         ),
     });
     checks
 }
 
-/// Compares length or height of the image, which pixels of any size may make up.
+/// Checks the physical length or height of the image, at any resolution.
 fn extent(field: &str, pixels: u32, um: u32, expected: usize) -> Check {
     let others = [(1e-3, "millimetres"), (1e-4, "centimetres"), (1e3, "nanometres")];
     let expected = expected as f64 * f64::from(picture::PIXEL_UM);
@@ -302,7 +303,7 @@ fn extent(field: &str, pixels: u32, um: u32, expected: usize) -> Check {
     Check { found, ..check }
 }
 
-/// What open beam is in the pixels.
+/// Checks the pixel value of the open (unattenuated) beam.
 fn open_beam(found: f64) -> Check {
     let is = |level: f64| (found / level - 1.0).abs() < 0.04;
     if is(picture::OPEN) {
@@ -311,7 +312,7 @@ fn open_beam(found: f64) -> Check {
     let known = [(65_535.0, "16 bits"), (4_095.0, "12 bits"), (255.0, "8 bits")];
     let looks = known.iter().find(|(level, _)| is(*level));
     let looks = looks.map_or(String::new(), |(_, bits)| {
-        format!(", which looks like the most that {bits} can say")
+        format!(", which looks like the maximum value of {bits}")
     });
     let mend = "scale corrected pixels so that open beam is 60,000, or send raw ones with `references`";
     Check::new("open beam", Grade::Wrong, format!("{found:.0}{looks}"), mend)
@@ -348,7 +349,7 @@ fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
             &masses,
         ));
     }
-    // A whole number of metres or kilometres is rounded much.
+    // An integer speed in m/s or km/h may be rounded beyond `TOLERANCE`, so that case is detected separately.
     let speed = f64::from(weighing.speed_mm_s);
     let mut check = figure(
         "speed_mm_s",
@@ -358,7 +359,7 @@ fn weighing<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check> {
         &speeds,
     );
     if check.grade == Grade::Wrong && speed <= 5.0 {
-        check.found = format!("{speed}, which looks like m/s or km/h; {SPEED_MM_S} was there");
+        check.found = format!("{speed}, which looks like m/s or km/h; expected {SPEED_MM_S}");
     }
     checks.push(check);
     checks
@@ -378,7 +379,7 @@ fn recognition<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check
             "candidates",
             Grade::Wrong,
             found,
-            "send what was read, the best first",
+            "send the candidates, best first",
         )];
     };
     let text = match best.text == CONTAINER {
@@ -386,7 +387,7 @@ fn recognition<'a>(mut contents: impl Iterator<Item = &'a Content>) -> Vec<Check
         false => Check::new(
             "text",
             Grade::Wrong,
-            format!("{:?}; {CONTAINER} was there", best.text),
+            format!("{:?}; expected {CONTAINER}", best.text),
             "send owner code, number and check digit without spaces, `?` for what could not be read",
         ),
     };
@@ -510,6 +511,6 @@ mod tests {
         };
         assert_eq!(read(CONTAINER, 970), [""; 0]);
         assert!(read(CONTAINER, 97)[0].contains("per cent"));
-        assert!(read("MSKU 123456 5", 970)[0].contains("was there"));
+        assert!(read("MSKU 123456 5", 970)[0].contains("expected"));
     }
 }

@@ -1,23 +1,23 @@
-//! The phantom of an X-ray scanner, and what is wrong with a picture of it.
+//! The X-ray phantom image, and detection of encoding mistakes in a driver's scan of it.
 
 use portcullis_proto::v1 as pb;
 
-/// Size of the phantom's picture, pixels, and of a pixel, micrometres.
+/// Width of the phantom image, in pixels.
 pub(super) const WIDTH: usize = 640;
 pub(super) const HEIGHT: usize = 300;
 pub(super) const PIXEL_UM: u32 = 10_000;
 /// Rows from the roof to the floor of the container.
 pub(super) const ROWS: std::ops::Range<u32> = 20..280;
-/// What open beam is in corrected pixels.
+/// The corrected pixel value of the open (unattenuated) beam.
 pub(super) const OPEN: f64 = 60_000.0;
-/// Pictures are compared on a grid of so many cells, so that pixels of another size do not matter.
+/// Columns and rows of the grid that images are downsampled to, so that comparisons are independent of resolution.
 const CELLS: (usize, usize) = (40, 20);
-/// Pictures that are less alike show something else.
+/// An image with a lower correlation is not recognised as the phantom.
 const ALIKE: f32 = 0.85;
-/// A picture as it should be is taken for one, unless another way to read it fits better by so much.
+/// An alternative decoding is preferred only if it improves the correlation by more than this.
 const CLEARLY: f32 = 0.03;
 
-/// Shares of the beam that came through, column after column, each from top to bottom.
+/// An image of X-ray transmission values from 0 to 1, in column-major order from top to bottom.
 #[derive(Debug, Clone)]
 pub(super) struct Picture {
     width: usize,
@@ -25,18 +25,18 @@ pub(super) struct Picture {
     pixels: Vec<f32>,
 }
 
-/// What can be wrong with how a picture is sent.
+/// A mistake in a driver's image encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mistake {
     /// 16-bit values are little-endian.
     LittleEndian,
-    /// Pixels come row after row.
+    /// Pixels are in row-major order.
     ByRow,
     /// The first column is the rear end.
     Mirrored,
     /// The first row is the floor.
     UpsideDown,
-    /// Dense is bright.
+    /// Values are inverted, so dense material appears bright.
     Negative,
 }
 
@@ -49,7 +49,7 @@ impl Mistake {
         Self::Negative,
     ];
 
-    /// What is wrong, and how to mend it.
+    /// Returns a description of the mistake and a suggested fix.
     pub(super) fn words(self) -> (&'static str, &'static str) {
         match self {
             Self::LittleEndian => (
@@ -57,8 +57,8 @@ impl Mistake {
                 "write `pixels` as 16-bit big-endian values, the high byte first",
             ),
             Self::ByRow => (
-                "pixels come row after row",
-                "write `pixels` column after column, each from top to bottom",
+                "pixels are in row-major order",
+                "write `pixels` in column-major order, from top to bottom",
             ),
             Self::Mirrored => (
                 "the picture is mirrored",
@@ -70,22 +70,21 @@ impl Mistake {
             ),
             Self::Negative => (
                 "the picture is a negative",
-                "send what came through: 0 where nothing did, 60,000 in open beam",
+                "send transmission values: 0 where the beam is blocked, 60,000 in open beam",
             ),
         }
     }
 }
 
-/// What a picture turned out to be.
+/// The result of comparing an image with the phantom.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Recognition {
-    /// The phantom, with these mistakes, and with open beam at this level, 1 being right.
+    /// The image shows the phantom. Contains the encoding mistakes and the relative open-beam level (1 is correct).
     Phantom(Vec<Mistake>, f32),
-    /// Something else.
     SomethingElse,
 }
 
-/// Whether a strip is as large as the contract allows, and no wider picture than any container needs.
+/// Returns whether the strip is within the protocol's size limits and the maximum width of a container image.
 pub(super) fn is_within_limits(strip: &pb::ImageStrip) -> bool {
     let pixels = u64::from(strip.width) * u64::from(strip.height) * strip.energies.len() as u64;
     let end = u64::from(strip.first_column) + u64::from(strip.width);
@@ -116,7 +115,7 @@ impl Picture {
         }
     }
 
-    /// The same as a file that picture programs open: PGM with 16 bits, row after row.
+    /// Encodes the image as a 16-bit, row-major PGM file.
     pub(super) fn pgm(&self) -> Vec<u8> {
         let mut file = format!("P5\n{} {}\n65535\n", self.width, self.height).into_bytes();
         for row in 0..self.height {
@@ -128,13 +127,13 @@ impl Picture {
         file
     }
 
-    /// Means of the cells of a grid over it.
+    /// Returns the mean transmission of each grid cell.
     fn cells(&self) -> Vec<f32> {
         let share = |column: usize, row: usize| Some(self.pixels[column * self.height + row]);
         cells(self.width, self.height, share).unwrap_or_default()
     }
 
-    /// What these strips show of the phantom.
+    /// Compares the strips with the phantom, trying every combination of mistakes.
     pub(super) fn judge(strips: &[&pb::ImageStrip]) -> Recognition {
         let phantom = Self::phantom().cells();
         let read = [(false, false), (true, false), (false, true), (true, true)];
@@ -168,7 +167,7 @@ impl Picture {
                 cells.iter_mut().for_each(|cell| *cell = 1.0 - *cell);
             }
             let alike = correlation(&phantom, &cells);
-            // Fewer mistakes come first, so that a picture is not blamed for what hardly shows.
+            // Simpler explanations are tried first, so a mistake is reported only if it clearly improves the match.
             if best.as_ref().is_none_or(|(known, ..)| alike > known + CLEARLY) {
                 best = Some((alike, mistakes, cells));
             }
@@ -185,7 +184,8 @@ impl Picture {
     }
 }
 
-/// Means of the cells of a grid over a picture, column after column, each from a few of its pixels. None if a pixel is missing.
+/// Downsamples an image to `GRID_SIZE` cells in column-major order, averaging a few pixels per cell. Returns `None` if
+/// a pixel is missing.
 fn cells(width: usize, height: usize, share: impl Fn(usize, usize) -> Option<f32>) -> Option<Vec<f32>> {
     const ALONG: usize = 4;
     let (across, down) = CELLS;
@@ -205,7 +205,7 @@ fn cells(width: usize, height: usize, share: impl Fn(usize, usize) -> Option<f32
     Some(cells)
 }
 
-/// The same of the picture that strips make together, if their pixels are read in this way.
+/// Decodes the strips with the given byte and pixel order, and downsamples the combined image.
 fn received(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Option<Vec<f32>> {
     let mut strips = strips.to_vec();
     strips.sort_by_key(|strip| strip.first_column);
@@ -224,7 +224,7 @@ fn received(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Op
         let strip = strips.get(after.checked_sub(1)?)?;
         let within = column - strip.first_column as usize;
         if within >= strip.width as usize {
-            // Where nothing came, nothing is known; open beam does the least harm.
+            // Treat gaps between strips as open beam, which distorts the comparison least.
             return Some(1.0);
         }
         let image = strip.energies.first()?;
@@ -243,7 +243,7 @@ fn received(strips: &[&pb::ImageStrip], little_endian: bool, by_row: bool) -> Op
     })
 }
 
-/// How alike two pictures are, whatever their brightness and contrast: 1 is the same.
+/// Returns the Pearson correlation, which ignores brightness and contrast. Identical images give 1.
 fn correlation(a: &[f32], b: &[f32]) -> f32 {
     let mean = |values: &[f32]| values.iter().sum::<f32>() / values.len().max(1) as f32;
     let (mean_a, mean_b) = (mean(a), mean(b));
@@ -261,7 +261,7 @@ fn correlation(a: &[f32], b: &[f32]) -> f32 {
 pub(super) mod tests {
     use super::*;
 
-    /// The phantom as a driver with these mistakes sends it, in strips.
+    /// Encodes the phantom as a driver with the given mistakes would.
     pub(in super::super) fn sent(mistakes: &[Mistake]) -> Vec<pb::ImageStrip> {
         let phantom = Picture::phantom();
         let has = |mistake| mistakes.contains(&mistake);
@@ -320,7 +320,7 @@ pub(super) mod tests {
     fn every_mistake_and_every_two_of_them_are_told_from_the_picture() {
         let judge = |mistakes: &[Mistake]| Picture::judge(&sent(mistakes).iter().collect::<Vec<_>>());
         let Recognition::Phantom(none, level) = judge(&[]) else {
-            panic!("it is the phantom");
+            panic!("the phantom was not recognised");
         };
         assert!(none.is_empty() && (level - 1.0).abs() < 0.01, "{none:?} {level}");
         for (at, one) in Mistake::ALL.into_iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Between the driver and the lane: passes everything on, and takes down what the two tell each other.
+//! A gRPC proxy that forwards and records the traffic between the driver and the lane.
 
 use std::convert::Infallible;
 use std::future::poll_fn;
@@ -27,42 +27,42 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::CONTAINER;
 
-/// A sensor need not report containers where a controller does: after so long the check does it.
+/// If the driver has not reported the container's arrival after this delay, the tap reports it. Sensors may leave that
+/// to the lane's controller.
 const ARRIVES_AFTER: Duration = Duration::from_secs(3);
-/// Messages that may wait on either side.
+/// Number of messages buffered in each direction.
 const WAITING: usize = 64;
 const MESSAGE_MAX: usize = 4 << 20;
 
-/// A reading as it came.
+/// A reading as received from the driver.
 #[derive(Debug, Clone)]
 pub(super) struct HeardReading {
     pub(super) signed: pb::SignedReading,
-    /// When it came, milliseconds since 1970. The port's clock is the real one here.
+    /// Time of receipt, in milliseconds since 1970. The test node's port clock runs in real time.
     pub(super) at_ms: u64,
 }
 
-/// What the driver and the lane told each other.
+/// The recorded traffic between the driver and the lane.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Heard {
     pub(super) hello: Option<pb::Hello>,
-    /// The node's refusal to take the device.
+    /// The error message if the node rejected the `Attach` call.
     pub(super) turned_away: Option<String>,
     pub(super) readings: Vec<HeardReading>,
     pub(super) arrived: bool,
     pub(super) start: Option<pb::StartPass>,
-    /// How many readings had come when the last pass ended: they are of no account for the next one.
+    /// Number of readings received when the last pass ended. They are discarded when the next pass starts.
     pub(super) done: usize,
     pub(super) ended: bool,
     pub(super) refused: Vec<pb::DeviceRefusal>,
     pub(super) report: Option<pb::PassReport>,
-    /// The barrier was ordered.
+    /// Whether the lane has sent an order to the barrier.
     pub(super) ordered: bool,
-    /// The longest that a pong took, and since when one is missing.
     pub(super) slowest_pong: Duration,
     pub(super) unanswered: Option<(u64, Instant)>,
 }
 
-/// What stands between.
+/// The recording proxy.
 #[derive(Clone)]
 pub(super) struct Tap {
     node: Channel,
@@ -70,7 +70,7 @@ pub(super) struct Tap {
 }
 
 impl Tap {
-    /// Listens for the driver, in front of a node.
+    /// Starts listening on `address` and forwarding to `node`.
     pub(super) async fn listen(address: SocketAddr, node: Channel) -> anyhow::Result<Self> {
         let tap = Self {
             node: node.clone(),
@@ -89,21 +89,21 @@ impl Tap {
         Ok(tap)
     }
 
-    /// What was said so far.
+    /// Returns a snapshot of the transcript.
     pub(super) fn heard(&self) -> Heard {
         self.heard.borrow().clone()
     }
 
-    /// Waits for something to be said.
+    /// Waits until the transcript satisfies `predicate`.
     pub(super) async fn until(&self, holds: impl Fn(&Heard) -> bool) {
-        // The sender lives as long as this does, so that this ends only when it holds.
+        // This cannot fail, because `self` keeps the sender alive.
         let _ = self.heard.subscribe().wait_for(holds).await;
     }
 
     fn hear(&self, message: &mut pb::DeviceMessage) {
         self.heard.send_modify(|heard| match &mut message.message {
             Some(Said::Hello(hello)) => {
-                // A driver that starts again tells everything anew.
+                // A restarted driver resends everything, so reset the transcript.
                 *heard = Heard {
                     hello: Some(hello.clone()),
                     arrived: heard.arrived,
@@ -130,7 +130,8 @@ impl Tap {
         });
     }
 
-    /// Takes down what the lane says. False: the driver did not ask for it.
+    /// Records a message from the lane and returns whether to forward it. Pass reports are forwarded only if the driver
+    /// requested them.
     fn tell(&self, message: &pb::LaneMessage) -> bool {
         let mut meant = true;
         self.heard.send_modify(|heard| match &message.message {
@@ -154,7 +155,7 @@ impl Tap {
         meant
     }
 
-    /// From the lane to the driver, until one of them ends it.
+    /// Forwards the lane's messages to the driver until either side disconnects.
     async fn answer(
         self,
         mut from_node: Streaming<pb::LaneMessage>,
@@ -179,7 +180,7 @@ impl Tap {
         }
     }
 
-    /// Reports the container in the driver's place, if it does not.
+    /// Reports the container's arrival if the driver does not do so in time.
     async fn arrive(self, to_node: mpsc::Sender<pb::DeviceMessage>) {
         sleep(ARRIVES_AFTER).await;
         if !self.heard.borrow().arrived {
@@ -221,7 +222,7 @@ impl LaneService for Tap {
         let answering = self.clone().answer(from_node.into_inner(), to_node, out);
         tokio::spawn(async move {
             answering.await;
-            // Whoever has the other end is told by the end of its stream.
+            // Close the other direction too, so that the remaining peer sees its stream end.
             listening.abort();
         });
         Ok(Response::new(Box::pin(ReceiverStream::new(answers))))
@@ -262,7 +263,7 @@ impl LaneService for Tap {
 
 macro_rules! passed_on {
     ($($name:ident $service:literal)*) => {$(
-        /// A service of the node that is only passed on.
+        /// A service that is forwarded to the node without recording.
         #[derive(Clone)]
         struct $name(Channel);
 

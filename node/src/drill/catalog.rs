@@ -7,15 +7,15 @@ use portcullis_domain::drill::PLAN_MAX;
 
 use crate::failure::{Exit, Failure};
 
-/// A longer file is no plan in any encoding, bytes.
+/// No valid plan is larger than this in any text encoding.
 const FILE_MAX: usize = 4 * PLAN_MAX;
 
-/// The built-in drills.
+/// Returns the built-in drills.
 pub(crate) fn shipped() -> impl Iterator<Item = DrillFile> {
     SHIPPED_DRILLS.iter().filter_map(|text| drill_from_toml(text).ok())
 }
 
-/// A drill that ships, or one in a file.
+/// Returns the built-in drill called `name`, or else reads a drill from the file at that path.
 pub(crate) fn find(name: &str) -> Result<DrillFile, Failure> {
     let bad = |error: String| {
         Failure::new(Exit::Usage, format!("Invalid drill file: {error}"))

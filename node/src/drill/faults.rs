@@ -1,5 +1,5 @@
-//! Carries out the faults of a drill. What nodes do to themselves they are asked for again and again: they take it back when nobody
-//! asks any more.
+//! Injects a drill's faults. Each node applies a fault to itself under a lease, and reverts it if the drill stops
+//! renewing the lease.
 
 use std::cell::{Cell, RefCell, RefMut};
 use std::time::Duration;
@@ -17,33 +17,31 @@ use super::ms;
 use crate::output::remark;
 use crate::simulated_port::{Scene, host_of};
 
-/// What a node does to itself is over so long after it was last asked for.
+/// A node reverts a fault this long after the last renewal.
 const LEASE: Duration = Duration::from_secs(5);
-/// Between two requests to go on.
 const RENEW: Duration = Duration::from_millis(1500);
-/// A node may hear a little later than others that a drill has begun.
+/// How long to retry on a node that has not yet applied the start of the drill.
 const HEARS_WITHIN: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(100);
-/// A node that was heard of so lately is there, milliseconds.
+/// A node counts as alive if its last heartbeat is more recent than this.
 const HEARD_MS: u64 = 1_500;
-/// A leader is waited for so long.
 const LEADS_WITHIN: Duration = Duration::from_secs(10);
 
-/// A fault that was begun. Times are after the beginning of the drill.
+/// The record of one attempted fault. Times are relative to the start of the drill.
 #[derive(Debug, Clone)]
 pub(super) struct Done {
-    /// On which node; none if it could not be done.
+    /// The target node, or `None` if the fault was skipped.
     pub(super) node: Option<u64>,
     pub(super) does: Does,
-    /// When it took hold.
+    /// When the fault took effect.
     pub(super) at: Duration,
-    /// When another node led, if this one did.
+    /// When a new leader was observed, if the target was the leader.
     pub(super) new_leader: Option<Duration>,
-    /// When the node was seen without it, and back in service.
+    /// When the node was observed back in service without the fault.
     pub(super) back: Option<Duration>,
-    /// Its disk has failed, and the node went on as if it had not.
+    /// Whether the node kept running after its disk failed.
     pub(super) ignored: bool,
-    /// What shows that it did something, or why nothing does.
+    /// Evidence that the fault had an effect, or the reason why there is none.
     pub(super) proof: Result<String, String>,
 }
 
@@ -52,13 +50,13 @@ pub(super) struct Faults<'a> {
     pub(super) scene: &'a Scene,
     pub(super) drill: u64,
     begun: Instant,
-    /// How long nodes have to come back before the next one is taken away.
+    /// How long to wait for nodes to recover before the next one is taken down.
     back_within: Duration,
-    /// Whoever takes a node away has this, until it is back.
+    /// Held from taking a node down until it recovers, so that such faults never overlap.
     one_at_a_time: Mutex<()>,
-    /// A node may have a fault that it did not confirm, so no other one follows.
+    /// Set if a node did not confirm a fault. The fault may be active, so no more are injected.
     unsure: Cell<bool>,
-    /// Kept as it happens, for a drill that is stopped midway.
+    /// Updated incrementally, so that an aborted drill can still report its faults.
     done: RefCell<Vec<Done>>,
 }
 
@@ -82,8 +80,10 @@ impl<'a> Faults<'a> {
         }
     }
 
-    /// All of them, each at its time. Says when the last one was over; a node that has ended needs longer to be back.
-    /// `screening`: how long they wait for something to happen on simulated lanes.
+    /// Injects all faults on schedule and returns the time at which the last one ended. A node whose process exited
+    /// recovers later than that.
+    ///
+    /// `trigger_timeout` limits how long a fault waits for an event on the simulated lanes.
     pub(super) async fn carry_out(&self, drill: &DrillFile, screening: Duration) -> Instant {
         let each = drill.faults.iter().map(async |fault| {
             let over = self.planned(fault, screening).await;
@@ -98,12 +98,12 @@ impl<'a> Faults<'a> {
         join_all(each).await.into_iter().max().unwrap_or_else(Instant::now)
     }
 
-    /// What was done so far.
+    /// Returns the faults recorded so far.
     pub(super) fn done(&self) -> Vec<Done> {
         self.done.borrow().clone()
     }
 
-    /// Whether it may be the drill's doing if this node does not answer.
+    /// Returns whether the drill took `node` down and has not yet seen it recover.
     pub(super) fn hurts(&self, node: u64) -> bool {
         self.done
             .borrow()
@@ -159,7 +159,7 @@ impl<'a> Faults<'a> {
         Ok(over)
     }
 
-    /// Takes down a fault that has shown nothing so far. Says where.
+    /// Records a fault that has had no effect yet, and returns the record's index.
     fn note(&self, node: Option<u64>, fault: &PlannedFault, why: &str) -> usize {
         let mut done = self.done.borrow_mut();
         done.push(Done {
@@ -174,7 +174,7 @@ impl<'a> Faults<'a> {
         done.len() - 1
     }
 
-    /// The cluster once it has a leader.
+    /// Waits for a leader and returns the cluster status, or `None` on timeout.
     async fn led(&self) -> Option<v1::GetStatusResponse> {
         let led = async {
             loop {
@@ -187,7 +187,8 @@ impl<'a> Faults<'a> {
         timeout(LEADS_WITHIN, led).await.ok()
     }
 
-    /// Waits until every node is up, heard, caught up and has the personal data, as another one will be gone next. Says whether they are.
+    /// Waits until it is safe to take another node down: all nodes are up, send heartbeats, have caught up and have all
+    /// personal data. Returns `false` on timeout.
     async fn all_back(&self) -> bool {
         let all = self.members.0.len();
         let back = async {
@@ -195,7 +196,7 @@ impl<'a> Faults<'a> {
             let size = now.nodes.iter().map(|node| node.log_size).max().unwrap_or(0);
             let up = |status: &v1::GetStatusResponse| {
                 let heard = |node: &&v1::Node| {
-                    // Nobody hears from themselves.
+                    // The responding node receives no heartbeats from itself.
                     let lately = node.heartbeat_age_ms.is_some_and(|age| age < HEARD_MS);
                     node.up && node.log_size >= size && (lately || node.id == status.answering_node)
                 };
@@ -208,7 +209,7 @@ impl<'a> Faults<'a> {
         timeout(self.back_within, back).await.is_ok()
     }
 
-    /// Waits until another process than that one runs on a node. Says whether one does.
+    /// Waits until `node` is up with a different boot ID than in `before`. Returns `false` on timeout.
     async fn started_again(&self, node: u64, before: &v1::GetStatusResponse) -> bool {
         let boot = |status: &v1::GetStatusResponse| {
             status
@@ -290,12 +291,12 @@ impl<'a> Faults<'a> {
     }
 }
 
-/// Harm that a node does to itself for as long as it is asked to.
+/// A fault that stays active on a node for as long as it is renewed.
 struct Lease<'a> {
     member: &'a Member,
     request: v1::SetFaultRequest,
     until: Instant,
-    /// Who stands still cannot be asked.
+    /// `false` for a stall, because a stalled node cannot handle renewals.
     renewed: bool,
 }
 
@@ -330,7 +331,8 @@ impl<'a> Lease<'a> {
         })
     }
 
-    /// Keeps it up until its time is over. Says how often it made a difference, as last seen: a node that ends forgets.
+    /// Renews the lease until the fault is due to end. Returns the last observed count of operations that the fault
+    /// affected, because a node loses the count when it exits.
     async fn hold(mut self) -> u64 {
         let mut touched = 0;
         loop {
@@ -356,7 +358,7 @@ impl<'a> Lease<'a> {
     }
 }
 
-/// What the node does to itself for such a fault, and what each of the others does.
+/// Returns the fault to set on the target node, and the fault to set on each of its peers.
 fn harms(does: Does, node: u64) -> (Option<Kind>, Option<Kind>) {
     let (all, it) = (v1::CutOff::default(), v1::CutOff { from: vec![node] });
     let own = match does {
@@ -377,7 +379,7 @@ fn harms(does: Does, node: u64) -> (Option<Kind>, Option<Kind>) {
     (Some(own), None)
 }
 
-/// What happens to a node, for people.
+/// Describes a fault, as a phrase that follows the node's name.
 pub(crate) fn words(does: Does) -> String {
     match does {
         Does::End => "ends".to_owned(),

@@ -1,4 +1,4 @@
-//! The faults of an installed scanner's gateway, on a simulated scanner with a lane and a terminal of its own.
+//! Tests the handling of scanner gateway faults, using a simulated scanner with a dedicated lane and terminal.
 
 use std::time::Duration;
 
@@ -34,7 +34,8 @@ pub(super) struct SimulatedGateway<'a> {
 }
 
 impl SimulatedGateway<'_> {
-    /// Registers the scanner and runs its faults. The caller has to [remove](Self::remove) it, also after an error.
+    /// Registers the scanner and simulates the faults. The caller must [remove](Self::remove) the scanner, even after
+    /// an error.
     pub(super) async fn run(&self) -> Result<Vec<Check>, Status> {
         let key = SigningKey::from_bytes(&rand::random()).verifying_key();
         let define = v1::DefineScannerRequest {
@@ -48,7 +49,8 @@ impl SimulatedGateway<'_> {
             }),
         };
         self.members.write(&define).await?;
-        // This needs the same role as a submission, so a later refusal is about the signature.
+        // A heartbeat needs the same role as a submission, so its success proves that the forgery is refused for its
+        // signature.
         self.send_heartbeat(false).await?;
         let mut checks = vec![self.submit_forgery().await?];
         for (state, what) in STEPS {
@@ -91,7 +93,7 @@ impl SimulatedGateway<'_> {
         }
     }
 
-    /// Behaves like a gateway in this state, until the scanner's state and alarm show it.
+    /// Simulates a gateway in `state` until the cluster's scanner state and alarm reflect it.
     async fn enter(&self, state: ScannerState, what: &str) -> Result<Check, Status> {
         let (started, name) = (Instant::now(), format!("scanner:{NAME}"));
         while started.elapsed() < STEP_TIMEOUT {

@@ -1,4 +1,4 @@
-//! What stops a drill before its end.
+//! Safety guards that abort a drill early.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use super::members::Member;
 use super::probe_writes::Writers;
 
 const LOOK: Duration = Duration::from_millis(250);
-/// A node that does not answer for so long is missing.
+/// A node that is unresponsive for this long is considered down.
 const MISSING_AFTER: Duration = Duration::from_secs(3);
 pub(super) const STOPPED: &str = "a user stopped it";
 
-/// Resolves with the reason when a guard breaks.
+/// Waits until a guard trips, and returns the reason.
 pub(super) async fn broken(drill: &DrillFile, faults: &Faults<'_>, writers: &Writers) -> String {
     let nodes = faults.members.0.iter().map(|member| Box::pin(node(member, faults)));
     tokio::select! {
@@ -27,7 +27,7 @@ pub(super) async fn broken(drill: &DrillFile, faults: &Faults<'_>, writers: &Wri
     }
 }
 
-/// The port waits for too long.
+/// Trips if no probe write is acknowledged for too long, or if the cluster refuses probe writes.
 async fn silence(drill: &DrillFile, writers: &Writers) -> String {
     let most = Duration::from_millis(drill.holds.silent_at_most_ms.into())
         + Duration::from_secs(drill.guards.patience_s.into());
@@ -40,7 +40,7 @@ async fn silence(drill: &DrillFile, writers: &Writers) -> String {
     format!("nothing was acknowledged for {:.1} s", most.as_secs_f64())
 }
 
-/// A promise is broken, or people have something more urgent to see to.
+/// Trips if an invariant is violated, or if a container leaves without a release, which is more urgent than the drill.
 async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
     let mut log = Log::from_entry(faults.drill);
     let request = v1::GetHeadRequest {
@@ -50,7 +50,7 @@ async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
         for member in &faults.members.0 {
             sleep(LOOK).await;
             if let Ok(head) = member.ask(&request).await {
-                // What this node does not give, the next one will.
+                // On an error, the remaining entries are read from the next node.
                 let _ = log.read(member, head.size).await;
             }
             let checks = promises(
@@ -68,7 +68,8 @@ async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
     }
 }
 
-/// The margin is gone with a node that the drill has not taken away, or somebody has told that node to stop the drill.
+/// Trips if a user stops the drill through this node, or if the node goes down independently of the drill, which uses
+/// up the cluster's fault tolerance.
 async fn node(member: &Member, faults: &Faults<'_>) -> String {
     let mut missed = None;
     loop {

@@ -1,4 +1,4 @@
-//! From what was seen to the verdict.
+//! Evaluates a drill's observations into checks and a verdict.
 
 use std::time::Duration;
 
@@ -13,10 +13,11 @@ use super::probe_writes::ProbeResults;
 use super::report::{Check, FaultReport, seconds};
 use crate::personal_copies;
 
-/// Fewer acknowledged writes tell nothing.
+/// A drill with fewer acknowledged writes is inconclusive.
 const WRITES_MIN: usize = 20;
 
-/// What a fault has done, and how soon the cluster coped. `speed`: that of the port's clock.
+/// Reports a fault's effect and the cluster's recovery times. `speed` is the speed of the port's clock relative to real
+/// time.
 pub(super) fn fault(done: &Done, probes: &ProbeResults, logs: &[Log], speed: f64) -> FaultReport {
     let at = ms(done.at);
     let since = |time: Duration| ms(time).saturating_sub(at);
@@ -42,7 +43,7 @@ pub(super) fn fault(done: &Done, probes: &ProbeResults, logs: &[Log], speed: f64
     }
 }
 
-/// `silence`: the longest, and when it began.
+/// Checks the longest gap between acknowledged writes against the drill's limit.
 pub(super) fn answering(drill: &DrillFile, (silent, since): (u64, u64)) -> Check {
     let most = u64::from(drill.holds.silent_at_most_ms);
     let found = format!(
@@ -62,7 +63,7 @@ pub(super) fn back(drill: &DrillFile, back: &Result<Duration, String>) -> Check 
     Check::new("Every node is back and has no fault", back.is_ok(), found)
 }
 
-/// `usual`: the median time of a write `when`.
+/// Checks the median write latency during the given phase of the drill.
 pub(super) fn steady(drill: &DrillFile, when: &str, usual: Option<u64>) -> Check {
     let most = u64::from(drill.steady.answers_within_ms);
     let found = match usual {
@@ -76,7 +77,7 @@ pub(super) fn steady(drill: &DrillFile, when: &str, usual: Option<u64>) -> Check
     )
 }
 
-/// For drills in which a disk fails.
+/// Checks that no node kept running after a disk failure. Returns `None` if no disk failed.
 pub(super) fn disks(done: &[Done]) -> Option<Check> {
     let failed = done
         .iter()
@@ -92,10 +93,12 @@ pub(super) fn disks(done: &[Done]) -> Option<Check> {
     })
 }
 
-/// P21, on clusters with a personal data store. `lost_before`: the records that were lost when the drill began.
+/// Checks that no personal data was lost (invariant P21). Returns `None` if no node reports a personal data store.
+/// `lost_before` is the number of records already lost when the drill started.
 pub(super) fn personal_data(lost_before: u64, after: &v1::GetPersonalDataCopiesResponse) -> Option<Check> {
     let answered = after.nodes.iter().filter(|node| node.answered);
-    // Such records may not count as lost yet, because no node has asked all the others for them.
+    // A record missing from every node may not count as lost yet, because that requires a node to have queried all its
+    // peers.
     let everywhere = answered.map(|node| node.missing + after.lost).min()?;
     let found = match everywhere.saturating_sub(lost_before) {
         0 => personal_copies::in_words(after),
@@ -104,7 +107,7 @@ pub(super) fn personal_data(lost_before: u64, after: &v1::GetPersonalDataCopiesR
     Some(Check::new("No personal data is lost", everywhere <= lost_before, found))
 }
 
-/// Only an alarm about a node that was hurt counts, or one about a lane.
+/// Checks that an alarm of `kind` was raised. Except for lane alarms, it must concern a node that the drill targeted.
 pub(super) fn alarmed(kind: &str, alarms: &[String], done: &[Done]) -> Check {
     let is_hurt = |node: &str| done.iter().any(|done| done.node == node.parse().ok());
     let fits = |(of, about): (&str, &str)| of == kind && (kind == "lane" || is_hurt(about));
@@ -116,23 +119,23 @@ pub(super) fn alarmed(kind: &str, alarms: &[String], done: &[Done]) -> Check {
     )
 }
 
-/// All that a verdict rests on.
+/// The inputs to a drill's verdict.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Observations {
-    /// What has to hold whatever happens.
+    /// Checks that must pass even if the drill is aborted.
     pub(super) promises: Vec<Check>,
-    /// What has to hold if the drill runs to its end.
+    /// Checks that must pass if the drill completes.
     pub(super) expected: Vec<Check>,
-    /// Why it did not.
+    /// The reason, if the drill was aborted.
     pub(super) aborted: Option<String>,
-    /// What could not be looked at.
+    /// The reason, if some checks could not be evaluated.
     pub(super) unseen: Option<String>,
     pub(super) faults: Vec<FaultReport>,
     pub(super) acknowledged: usize,
 }
 
 impl Observations {
-    /// What the drill has shown, and why.
+    /// Returns the verdict and its reason.
     pub(super) fn verdict(&self) -> (DrillVerdict, String) {
         let broken = |checks: &[Check]| checks.iter().find(|check| !check.held).map(Check::complaint);
         let idle = self

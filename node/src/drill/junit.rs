@@ -1,11 +1,11 @@
-//! A report for build servers.
+//! Renders a drill report as JUnit XML for CI servers.
 
 use std::fmt::Write as _;
 
 use super::report::Report;
 
 impl Report {
-    /// Each thing that had to hold is a test.
+    /// Renders the report with one test case per check.
     pub(super) fn junit(&self) -> String {
         let broken = self.checks.iter().filter(|check| !check.held).count();
         let skipped = usize::from(!matches!(self.verdict.as_str(), "passed" | "failed"));
@@ -41,7 +41,7 @@ impl Report {
     }
 }
 
-/// Text within XML. Control characters have no place there.
+/// Escapes text for XML. Control characters are replaced with spaces, because XML forbids most of them.
 fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for char in text.chars() {

@@ -1,4 +1,5 @@
-//! Simulated containers, on a thread of their own: making images must not delay the signs of life.
+//! Screens simulated containers during a drill. Uses a dedicated thread, so that image rendering does not delay the
+//! probe writes.
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -39,7 +40,7 @@ impl Lanes {
         }
     }
 
-    /// Ends what is left of them, and says what held; or why they could not be screened.
+    /// Stops the simulation and returns its checks, or the reason why the containers could not be screened.
     pub(super) async fn end(self) -> Result<Vec<Check>, String> {
         self.stop.cancel();
         self.scene.go_on();

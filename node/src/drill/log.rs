@@ -1,4 +1,5 @@
-//! The decision log since a drill began, and the promises held against it. The same checks guard the drill and judge it afterwards.
+//! Reads the decision log from the start of a drill and checks the invariants against it. The same checks guard the
+//! running drill and determine its verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,13 +23,13 @@ use super::members::{Member, Members};
 use super::probe_writes::ProbeResults;
 use super::report::Check;
 
-/// Entries that a node is asked for at the same time.
+/// Number of entries requested from a node concurrently.
 const AT_ONCE: u64 = 16;
-/// And so often: less than nodes take from one name by default.
+/// Minimum time per batch, to stay below the nodes' default rate limit per identity.
 const EVERY: Duration = Duration::from_millis(40);
-/// So many entries are looked at: an hour of the busiest port.
+/// Maximum number of entries checked. Covers one hour at the busiest port.
 const ENTRIES_MAX: u64 = 100_000;
-/// How often in a row a node is asked for an entry that it does not give.
+/// Maximum number of consecutive attempts to read the same entry from a node.
 const TRIES: u32 = 5;
 const AGAIN: Duration = Duration::from_millis(200);
 
@@ -50,24 +51,25 @@ const AUDITED: [(Promise, &str); 6] = [
     ),
 ];
 
-/// What a drill keeps of the entries that it has read.
+/// Reads log entries and accumulates the state needed to check the invariants.
 #[derive(Debug, Default)]
 pub(super) struct Log {
     first: u64,
-    /// The hash of each, and which sign of life it is, if any.
+    /// Each entry's leaf hash, and its mark if it is a probe write.
     entries: Vec<(Digest, Option<u64>)>,
-    /// The node says that there are no more, although there should be.
+    /// Whether the node's log ends before the last expected entry.
     falls_short: bool,
     audit: Audit,
     /// Some entries were confidential, so selections and the release gate cannot be audited.
     redacted: bool,
     conclusions: usize,
     began_at: Option<Timestamp>,
-    /// Nodes with which the cluster has found something wrong, and when: milliseconds of the port's clock since the beginning.
+    /// Node failures that the cluster detected, as (node ID, port-clock milliseconds since the drill started).
     pub(super) noticed: Vec<(u64, u64)>,
-    /// Alarms whose cause came up, and whether somebody has acknowledged them since: those are on no list once it is gone.
+    /// Raised alarms, and whether each was acknowledged. Tracked here because `ListAlarms` omits an acknowledged alarm
+    /// once it clears.
     raised: BTreeMap<AlarmKey, bool>,
-    /// A gate has reported a container that was not free to go.
+    /// A container that a gate reported as leaving without a release.
     pub(super) left_unreleased: Option<EquipmentId>,
 }
 
@@ -79,12 +81,12 @@ impl Log {
         }
     }
 
-    /// The entry that comes next.
+    /// Returns the number of the next entry to read.
     fn end(&self) -> u64 {
         self.first + self.entries.len() as u64
     }
 
-    /// Reads on, up to a log of this size.
+    /// Reads the remaining entries below `size` from `member`.
     pub(super) async fn read(&mut self, member: &Member, size: u64) -> Result<(), Status> {
         let size = size.min(self.first + ENTRIES_MAX);
         while self.end() < size {
@@ -123,8 +125,9 @@ impl Log {
         Ok(())
     }
 
-    /// An operator gets only the hash of a confidential entry, and its effect on clearance. The audit follows an event with
-    /// the same effect, which is enough for every promise but those about selections and the release gate.
+    /// Ingests a confidential entry, of which an operator sees only the hash and the effect on clearance. The audit
+    /// gets a substitute event with the same effect, which suffices for all invariants except those on selections and
+    /// the release gate.
     fn take_in_redacted(&mut self, event: &v1::Event, hash: &[u8]) -> Result<(), Status> {
         let invalid = |what: &str| Status::data_loss(format!("its {what} is invalid"));
         let hash = Digest(hash.try_into().map_err(|_| invalid("hash"))?);
@@ -141,7 +144,7 @@ impl Log {
                 at: Timestamp(event.at_ms),
                 actor: Actor::Cluster,
                 event: match may_leave {
-                    // The audit does not read the proposal.
+                    // The verdict is a placeholder; the audit ignores it.
                     _ if observed => Event::Observed {
                         inspection,
                         equipment,
@@ -175,7 +178,7 @@ impl Log {
         Ok(())
     }
 
-    /// The alarms that were raised and acknowledged.
+    /// Returns the names of the alarms that were raised and acknowledged.
     pub(super) fn answered(&self) -> impl Iterator<Item = String> {
         self.raised
             .iter()
@@ -190,7 +193,7 @@ impl Log {
         self.raised.entry(alarm).or_default();
     }
 
-    /// Whether something else than this sign of life stands at an entry that was read.
+    /// Returns whether `entry` is known not to be the probe write `mark`. Returns `false` if the entry is still unread.
     fn lacks(&self, entry: u64, mark: u64) -> bool {
         match entry.checked_sub(self.first) {
             Some(at) => self
@@ -207,7 +210,8 @@ impl Log {
     }
 }
 
-/// The log of every node from `first` to `last`, and what could not be read of them.
+/// Reads entries `first..=last` from every node. Also returns the first reason, if any, why a log was not read
+/// completely.
 pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Log>, Option<String>) {
     let each = members.0.iter().map(async |member| {
         let mut log = Log::from_entry(first);
@@ -233,12 +237,13 @@ pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Lo
     (logs, unread.into_iter().flatten().next())
 }
 
-/// The promises that no fault excuses. `barrier_orders`: those on simulated lanes, if there are such.
+/// Checks the invariants that must hold under any fault. `barrier_orders` lists the orders sent to the barriers of
+/// simulated lanes, if the drill has such lanes.
 pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Option<&[EquipmentId]>) -> Vec<Check> {
     let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
         return Vec::new();
     };
-    // What no node has is lost. A node that lacks what others have is only behind.
+    // An entry that no node has is lost. A node that lacks an entry that others have is merely lagging.
     let nowhere = |entry| entry >= longest.end() && logs.iter().all(|log| log.falls_short);
     let writes = probes.acknowledged.iter();
     let lost = writes
@@ -300,7 +305,7 @@ mod tests {
     use super::super::probe_writes::Acknowledged;
     use super::*;
 
-    /// These signs of life from entry 10 on, where 1 and 2 were acknowledged.
+    /// Builds a log of these probe writes, starting at entry 10. The tests treat marks 1 and 2 as acknowledged.
     fn log(marks: &[u64]) -> Log {
         let mut log = Log::from_entry(10);
         for &mark in marks {

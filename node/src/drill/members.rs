@@ -1,4 +1,4 @@
-//! The nodes of a cluster, each asked by itself.
+//! A separate connection to each cluster member, so that a drill can address nodes individually.
 
 use std::time::Duration;
 
@@ -12,7 +12,6 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::personal_copies;
 
-/// How long one node has to answer.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(2);
 
 pub(crate) struct Member {
@@ -26,7 +25,7 @@ impl Member {
         self.nodes.ask(request).await.map_err(|unanswered| unanswered.status)
     }
 
-    /// What it knows of drills, and its faults.
+    /// Returns this node's drill state, including its faults.
     pub(crate) async fn drill(&self) -> Result<v1::GetDrillResponse, Status> {
         self.ask(&v1::GetDrillRequest::default()).await
     }
@@ -35,7 +34,8 @@ impl Member {
 pub(crate) struct Members(pub(crate) Vec<Member>);
 
 impl Members {
-    /// Those that the cluster has now, where it says that they are. Standbys take no part in drills.
+    /// Connects to the current members at the addresses that the cluster reports. Excludes standbys and nodes that are
+    /// leaving.
     pub(crate) async fn of(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
         let status = without_standbys(cluster.status().await?);
         let staying = status.nodes.iter().filter(|node| !node.leaving);
@@ -57,12 +57,12 @@ impl Members {
         Ok((Self(members), status))
     }
 
-    /// Has the first node that can take a write.
+    /// Sends a write to each node in turn, until it succeeds or fails with a non-retryable error.
     pub(crate) async fn write<R: Call>(&self, request: &R) -> Result<R::Answer, Status> {
         let mut last = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
             match member.ask(request).await {
-                // It may have taken effect all the same; under its request id another node says so.
+                // The write may have been applied, but its request ID makes the retry idempotent.
                 Err(status) if write_again_after(&status).is_some() => last = status,
                 answer => return answer,
             }
@@ -70,12 +70,12 @@ impl Members {
         Err(last)
     }
 
-    /// The cluster as the first node sees it that answers and fits.
+    /// Queries all nodes and returns the first status that reports a quorum and satisfies `predicate`.
     pub(crate) async fn status(&self, fits: impl Fn(&v1::GetStatusResponse) -> bool) -> Option<v1::GetStatusResponse> {
         self.status_without(None, fits).await
     }
 
-    /// The same without asking one of them, who may not answer or not know better.
+    /// Like `status`, but skips the node `excluded`, which may be unresponsive or stale.
     pub(crate) async fn status_without(
         &self,
         one: Option<u64>,
@@ -94,7 +94,8 @@ impl Members {
         None
     }
 
-    /// The account of personal data from the first node that gives one; none if the nodes are older than 0.4.0.
+    /// Returns the replication status of personal data from the first node that responds, or `None` if the nodes are
+    /// older than 0.4.0.
     pub(crate) async fn personal_copies(&self) -> Result<Option<v1::GetPersonalDataCopiesResponse>, Status> {
         let mut last = Status::unavailable("the cluster has no nodes");
         for member in &self.0 {
@@ -110,7 +111,7 @@ impl Members {
         }
     }
 
-    /// The first of these nodes that is not known to have every personal record, in words.
+    /// Returns a message about the first member that is not known to have every personal record.
     pub(crate) async fn personal_gap(&self) -> Option<String> {
         match self.personal_copies().await {
             Ok(copies) => {
@@ -124,7 +125,7 @@ impl Members {
         }
     }
 
-    /// How many entries the longest log has.
+    /// Returns the number of entries in the longest log of any node.
     pub(crate) async fn log_size(&self) -> u64 {
         let request = v1::GetHeadRequest {
             consistency: v1::Consistency::Local.into(),
@@ -133,12 +134,13 @@ impl Members {
         heads.iter().flatten().map(|head| head.size).max().unwrap_or(0)
     }
 
-    /// What each knows of drills.
+    /// Returns each node's drill state.
     pub(crate) async fn drills(&self, request: &v1::GetDrillRequest) -> Vec<Result<v1::GetDrillResponse, Status>> {
         join_all(self.0.iter().map(|member| member.ask(request))).await
     }
 
-    /// Lets every node take back what it does to itself, for one drill or for any. Says how much there was, and who did not do it.
+    /// Reverts the faults of one drill (or of all, if `None`) on every node. Returns the number of faults ended, and
+    /// the nodes on which the request failed.
     pub(crate) async fn end_faults(&self, drill: Option<u64>) -> (u32, Vec<(u64, Status)>) {
         let request = v1::EndFaultsRequest { drill };
         let answers = join_all(self.0.iter().map(|member| member.ask(&request))).await;

@@ -5,7 +5,7 @@
 //! | `catalog` | built-in drills and drill files |
 //! | `plan` | preconditions for starting a drill |
 //! | `run` | one run, from its first log entry to its verdict |
-//! | `stop` | stops a drill that another process leads |
+//! | `stop` | stops a drill that another process is running |
 //! | `members` | a separate connection to each node |
 //! | `faults` | injects the faults of the plan |
 //! | `probe_writes` | continuous probe writes and reads |
@@ -16,9 +16,9 @@
 //! | `standstill` | measures how long the real lanes are stalled |
 //! | `recovery` | checks that the cluster has recovered |
 //! | `log` | checks the invariants against the decision log |
-//! | `judge` | the verdict |
+//! | `evaluate` | turns observations into checks and a verdict |
 //! | `report`, `page`, `junit` | the report as JSON and text, HTML, and JUnit XML |
-//! | `site_loss` | the loss of a whole site, on a cluster of its own |
+//! | `site_loss` | the loss of a whole site, on a dedicated cluster |
 
 mod catalog;
 mod faults;

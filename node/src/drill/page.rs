@@ -1,10 +1,10 @@
-//! A report as one page that needs nothing else.
+//! Renders a drill report as a self-contained HTML page.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::report::{FaultReport, Report, Summary};
 
-/// Of the chart, without its labels.
+/// The chart's dimensions exclude its labels.
 const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 100.0;
 
@@ -30,13 +30,13 @@ impl Report {
                     h2 { "Writes acknowledged in each second" }
                     (self.chart())
                     @if !self.faults.is_empty() {
-                        h2 { "What was done" }
+                        h2 { "Injected faults" }
                         (table(
-                            ["at", "new leader", "first answer", "noticed", "back", "what"],
+                            ["at", "new leader", "first response", "noticed", "back", "what"],
                             self.faults.iter().map(FaultReport::cells),
                         ))
                     }
-                    h2 { "What had to hold" }
+                    h2 { "Checks" }
                     table {
                         @for check in &self.checks {
                             tr {
@@ -60,14 +60,14 @@ impl Report {
         page.into_string()
     }
 
-    /// A bar for each second, before the times in which a node was hurt.
+    /// Draws a bar chart of acknowledged writes per second, with the fault periods shaded in the background.
     fn chart(&self) -> Markup {
-        // The last second is not a whole one.
+        // Drop the last second, which is incomplete.
         let counts = self.writes.each_second.split_last().map_or(&[][..], |(_, whole)| whole);
         let most = counts.iter().copied().fold(1, u32::max);
         let step = WIDTH / counts.len().max(1) as f64;
         let x = |ms: u64| ms as f64 / 1000.0 * step;
-        let legend = format!("The highest bar stands for {most}. Red: from a fault until its node was back.");
+        let legend = format!("The highest bar is {most} writes. Red: from a fault until its node recovered.");
         html! {
             svg viewBox={ "0 0 " (WIDTH) " " (HEIGHT + 20.0) } role="img" aria-label=(legend) {
                 @for fault in self.faults.iter().filter(|fault| fault.node.is_some()) {

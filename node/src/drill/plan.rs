@@ -1,4 +1,4 @@
-//! What a drill would do, and whether it may begin.
+//! Assesses a drill's impact and checks the preconditions for starting it.
 
 use portcullis_config::{Does, DrillFile, On, PlannedFault};
 use portcullis_domain::version::Version;
@@ -10,9 +10,9 @@ use super::members::Members;
 use crate::exercise::{TERMINAL, serves_exercise};
 use crate::failure::{Exit, Failure};
 
-/// A leader or a majority that is slower by this much decides next to nothing, milliseconds.
+/// With this much added latency on the leader or a quorum, the cluster commits almost nothing.
 const CRAWLS_MS: u32 = 1_000;
-/// A drill that puts up with a longer silence counts as one that interrupts the port, seconds.
+/// A drill that tolerates a longer outage counts as interrupting the port.
 const BEARABLE_S: u32 = 30;
 
 pub(crate) fn refused(drill: &DrillFile, why: &[String]) -> Failure {
@@ -21,7 +21,7 @@ pub(crate) fn refused(drill: &DrillFile, why: &[String]) -> Failure {
         .next("resolve this and run it again; `portcullis drill plan` checks without starting it")
 }
 
-/// Whether the port may stand still for longer than an election takes.
+/// Returns whether the drill may halt the port for longer than a leader election.
 pub(crate) fn interrupts(drill: &DrillFile) -> bool {
     let stops = |fault: &PlannedFault| match fault.does {
         Does::SlowLink(by) | Does::SlowDisk(by) => by >= CRAWLS_MS && fault.on != On::Follower,
@@ -30,7 +30,7 @@ pub(crate) fn interrupts(drill: &DrillFile) -> bool {
     drill.faults.iter().any(stops) || drill.holds.silent_at_most_ms / 1000 + drill.guards.patience_s > BEARABLE_S
 }
 
-/// Why a drill may not begin, if this is who leads it.
+/// Returns the reasons why the principal in `context` cannot start the drill now.
 pub(crate) async fn hindrances(
     members: &Members,
     status: &v1::GetStatusResponse,
@@ -110,7 +110,8 @@ fn has_only_file_sensors(lanes: &[v1::Lane]) -> bool {
         && devices.all(|device| matches!(device.kind, Some(v1::device::Kind::Controller(_))))
 }
 
-/// What whoever leads the drill would be refused midway.
+/// Checks that the caller has every role that the drill will need. If not, returns a message that lists the missing
+/// grants.
 async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
     let me = members.0.first()?.ask(&v1::GetLoginRequest {}).await.ok()?;
     let lanes = drill.lanes.as_ref();

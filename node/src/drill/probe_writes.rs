@@ -29,7 +29,7 @@ const MAX_TIMEOUT_FACTOR: u32 = 5;
 const RETRY_DELAY: Duration = Duration::from_millis(25);
 /// The interval between reads at one node.
 const READ_INTERVAL: Duration = Duration::from_millis(250);
-/// One in this many writes is resent after its response, as by a client that missed the response.
+/// One in this many writes is resent after it succeeds, to simulate a client that missed the response.
 const RESEND_EVERY: u64 = 4;
 /// How long pending writes are retried after the drill.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,7 +50,7 @@ pub(super) struct ProbeResults {
     pub(super) sent: u64,
     /// In order of acknowledgement.
     pub(super) acknowledged: Vec<Acknowledged>,
-    /// Writes that were refused in the end.
+    /// Writes that failed with a non-retryable error.
     pub(super) refused: u64,
     /// The reason for the last refusal.
     pub(super) refusal: Option<String>,
@@ -63,7 +63,7 @@ pub(super) struct ProbeResults {
 }
 
 impl ProbeResults {
-    /// The longest time without an acknowledgement up to `end`, and when it began.
+    /// Returns the duration and start time of the longest gap between acknowledgements, up to `end`.
     pub(super) fn longest_silence(&self, end: u64) -> (u64, u64) {
         let acks = || self.acknowledged.iter().map(|write| write.acknowledged_at);
         let silences = [0].into_iter().chain(acks()).zip(acks().chain([end]));
@@ -141,7 +141,6 @@ impl Writers {
         self.shared.probes()
     }
 
-    /// The time since the last acknowledgement.
     pub(super) fn silent_for(&self) -> Duration {
         let last = self
             .probes()

@@ -1,4 +1,4 @@
-//! P18 in a drill: a node that the leader has declared down must not go on saying that it is ready.
+//! Checks invariant P18 during a drill: a node that the leader has declared down must stop reporting itself as ready.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,20 +12,21 @@ use super::ms;
 use super::report::Check;
 
 const LOOK: Duration = Duration::from_millis(500);
-/// The node and the leader notice at about the same time. This leaves room for a look that a silent node holds up.
+/// The node and the leader detect a failure at about the same time. The margin allows for a poll delayed by an
+/// unresponsive node.
 const ALLOWED: Duration = Duration::from_secs(5);
 
-/// What nodes that were down said of themselves.
+/// Tracks how long nodes report themselves as ready after being declared down.
 #[derive(Debug, Default)]
 pub(super) struct Readiness {
-    /// Since when each of them says that it is ready.
+    /// When each down node was first seen to report itself as ready.
     since: BTreeMap<u64, Instant>,
-    /// The longest time of that, and whose; none while no node that was down has answered.
+    /// The longest false-ready period and its node ID. `None` until a down node has responded.
     longest: Option<(Duration, u64)>,
 }
 
 impl Readiness {
-    /// Asks every node until it is dropped.
+    /// Polls all nodes until the future is dropped.
     pub(super) async fn watch(&mut self, members: &Members) -> std::convert::Infallible {
         loop {
             let answers = join_all(members.0.iter().map(|member| member.ask(&v1::GetStatusRequest {}))).await;
@@ -63,7 +64,7 @@ impl Readiness {
         }
     }
 
-    /// None if there was nothing to see.
+    /// Returns `None` if no node responded while it was declared down.
     pub(super) fn check(&self) -> Option<Check> {
         let (longest, node) = self.longest?;
         let found = format!(

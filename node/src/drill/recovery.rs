@@ -1,4 +1,4 @@
-//! Whether the cluster is as it was before the faults.
+//! Checks that the cluster has recovered from a drill's faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,8 +12,10 @@ use super::members::Members;
 
 const LOOK: Duration = Duration::from_millis(200);
 
-/// Waits until every node is up, has the log until `entry`, the personal data and no fault, and no alarm stands that `before` had not. Says how long
-/// after `since` that was, or what was missing.
+/// Waits until every node is up and fault-free, has the log through `entry` and has all personal data, and until no
+/// fault alarm raised after `before` is active.
+///
+/// Returns the time elapsed since `since`, or the unmet condition if `time_limit` is exceeded.
 pub(super) async fn all_back(
     members: &Members,
     entry: u64,
@@ -35,7 +37,7 @@ pub(super) async fn all_back(
     }
 }
 
-/// An alarm about the cluster that was raised since, and whose cause is still there.
+/// Describes a fault alarm that was raised after `before` and is still active, if there is one.
 async fn standing(members: &Members, before: &Alarms) -> Option<String> {
     let new = new_alarms(members, before).await.into_iter();
     let mut caused = new.filter(|alarm| {
@@ -47,10 +49,10 @@ async fn standing(members: &Members, before: &Alarms) -> Option<String> {
         .map(|alarm| format!("the alarm {} is still active", alarm.name))
 }
 
-/// How often the cause of each alarm has come up.
+/// The number of times each alarm has been raised, by name.
 pub(super) type Alarms = BTreeMap<String, u32>;
 
-/// Alarms as they are, whether or not anybody has answered them.
+/// Lists the current alarms, including acknowledged and shelved ones.
 pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
     let request = v1::ListAlarmsRequest {
         consistency: v1::Consistency::Local.into(),
@@ -64,7 +66,7 @@ pub(super) async fn alarms(members: &Members) -> Vec<v1::Alarm> {
     Vec::new()
 }
 
-/// Whether an alarm comes from cargo, and so not from a drill.
+/// Returns whether an alarm concerns cargo, in which case a drill cannot have caused it.
 fn is_about_cargo(name: &str) -> bool {
     matches!(
         name.split_once(':'),
@@ -72,7 +74,7 @@ fn is_about_cargo(name: &str) -> bool {
     )
 }
 
-/// Those that have been raised since, for the first time or again, without those about cargo.
+/// Returns the alarms raised or re-raised after `before`, except cargo alarms.
 pub(super) async fn new_alarms(members: &Members, before: &Alarms) -> Vec<v1::Alarm> {
     let now = alarms(members).await.into_iter();
     let raised = |alarm: &v1::Alarm| before.get(&alarm.name).is_none_or(|times| alarm.times > *times);

@@ -1,4 +1,4 @@
-//! What a drill has shown, as data and on a terminal.
+//! The drill report: its JSON structure, text rendering and storage.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,54 +8,51 @@ use serde::{Deserialize, Serialize};
 use super::probe_writes::ProbeResults;
 use crate::layout::{Column, Layout, or_dash};
 
-/// So many earlier runs stand in a report.
 const EARLIER: usize = 10;
 
-/// Everything that is known after a drill.
+/// The results of one drill run. Field names are JSON keys in saved reports.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Report {
-    /// What the drill is called.
+    /// The drill's name.
     pub(super) drill: String,
-    /// What it is about.
+    /// The drill's description.
     pub(super) about: String,
-    /// What it has shown: passed, failed, inconclusive or aborted.
+    /// One of `passed`, `failed`, `inconclusive` or `aborted`.
     pub(crate) verdict: String,
-    /// In words.
+    /// The reason for the verdict.
     pub(super) reason: String,
-    /// Id of the cluster.
+    /// The cluster ID.
     pub(super) cluster: String,
-    /// When it began, UTC.
+    /// The start time, in UTC.
     pub(super) began_at: String,
-    /// How long it took.
+    /// The duration of the run.
     pub(super) seconds: f64,
-    /// The log entry that it began with.
+    /// The log entry that started the drill.
     pub(super) entry: u64,
-    /// What became of the signs of life.
+    /// Probe write statistics.
     pub(super) writes: Writes,
-    /// The longest time without an answer.
+    /// The longest gap between acknowledged writes.
     pub(super) silent_ms: u64,
-    /// What was done to the cluster.
     pub(super) faults: Vec<FaultReport>,
-    /// What had to hold.
     pub(super) checks: Vec<Check>,
-    /// Alarms that were raised meanwhile.
+    /// Alarms raised during the drill.
     pub(super) alarms: Vec<String>,
-    /// Runs before it, the newest first.
+    /// Previous runs, newest first.
     pub(super) earlier: Vec<Summary>,
-    /// Runs it again.
+    /// The command that repeats the drill.
     pub(super) again: String,
 }
 
-/// What was asked, answered and left unknown.
+/// Counts of probe writes: the total sent (`asked`), and their outcomes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Writes {
     asked: u64,
     acknowledged: u64,
     refused: u64,
     unknown: u64,
-    /// Every try, by the gRPC code of its answer.
+    /// Write attempts, counted by gRPC status code.
     codes: BTreeMap<String, u64>,
-    /// Those that were acknowledged in each second of the drill.
+    /// Number of writes acknowledged in each second of the drill.
     pub(super) each_second: Vec<u32>,
 }
 
@@ -79,25 +76,26 @@ impl Writes {
     }
 }
 
-/// A fault, and what shows that it did something. Its times count from when it took hold.
+/// A fault, with evidence of its effect (`proof`) or the reason why there is none (`why_not`). Times other than
+/// `after_ms` are relative to when the fault took effect.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct FaultReport {
     pub(super) node: Option<u64>,
     pub(super) what: String,
-    /// When that was, after the beginning of the drill.
+    /// When the fault took effect, relative to the start of the drill.
     pub(super) after_ms: u64,
-    /// The log says that the node is down, or has an alarm about it.
+    /// Time until the log recorded the node as down, or an alarm about it.
     pub(super) noticed_ms: Option<u64>,
     pub(super) new_leader_ms: Option<u64>,
-    /// A write was acknowledged that was sent since.
+    /// Time until the first acknowledgement of a write sent after the fault.
     pub(super) first_answer_ms: Option<u64>,
-    /// It is over, and the node in service.
+    /// Time until the fault had ended and the node was back in service.
     pub(super) back_ms: Option<u64>,
     pub(super) proof: Option<String>,
     pub(super) why_not: Option<String>,
 }
 
-/// A run in one line, for the trend.
+/// A one-line summary of a run, for comparison with other runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Summary {
     began_at: String,
@@ -106,7 +104,7 @@ pub(crate) struct Summary {
     reason: String,
     cluster: String,
     silent_ms: u64,
-    /// The longest of its faults.
+    /// The slowest leader failover among the run's faults.
     new_leader_ms: Option<u64>,
 }
 
@@ -135,12 +133,12 @@ impl Summary {
     }
 }
 
-/// Day and minute of a time as programs write it.
+/// Shortens an RFC 3339 timestamp to `YYYY-MM-DD HH:MM`.
 fn minute(exact: &str) -> String {
     exact.get(..16).unwrap_or(exact).replace('T', " ")
 }
 
-/// One thing that had to hold.
+/// A checked condition: its description (`what`), whether it `held`, and the observed result (`found`).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Check {
     pub(super) what: String,
@@ -157,12 +155,12 @@ impl Check {
         }
     }
 
-    /// It holds unless there is something against it.
+    /// Creates a check that fails with `violation` if there is one, and otherwise passes with `coverage` as its result.
     pub(super) fn unless(what: &str, against: Option<String>, looked_at: String) -> Self {
         Self::new(what, against.is_none(), against.unwrap_or(looked_at))
     }
 
-    /// As the reason of a verdict.
+    /// Formats a failed check as the reason for a verdict.
     pub(super) fn complaint(&self) -> String {
         format!("\"{}\" did not hold: {}", self.what, self.found)
     }
@@ -177,7 +175,7 @@ pub(super) fn seconds(ms: u64) -> String {
 }
 
 impl FaultReport {
-    /// What was done to whom. Nobody, if it could not be done.
+    /// Describes the fault and its target, which is "a node" if the fault was skipped.
     pub(super) fn said(&self) -> String {
         match self.node {
             None => format!("a node {}", self.what),
@@ -200,7 +198,7 @@ impl FaultReport {
 }
 
 impl Report {
-    /// Takes in the last runs of the same drill on the same cluster.
+    /// Attaches the most recent runs of the same drill on the same cluster.
     pub(crate) fn follows(&mut self, runs: &[Summary]) {
         let same = runs
             .iter()
@@ -269,7 +267,7 @@ impl Report {
             ("took", format!("{:.0} s", self.seconds)),
             (
                 "writes",
-                format!("{asked} asked: {acknowledged} acknowledged, {refused} refused, {unknown} unknown"),
+                format!("{asked} sent: {acknowledged} acknowledged, {refused} refused, {unknown} unknown"),
             ),
             ("tries", codes.join(", ")),
             ("longest silence", seconds(self.silent_ms) + &before.unwrap_or_default()),
@@ -277,10 +275,10 @@ impl Report {
         ]
     }
 
-    /// Writes all three forms. Says where the page is.
+    /// Saves the report as JSON, JUnit XML and HTML. Returns the path of the HTML file.
     ///
     /// # Errors
-    /// What the file system says.
+    /// Fails if the directory or a file cannot be written.
     pub(crate) fn save(&self, folder: &Path) -> std::io::Result<PathBuf> {
         std::fs::create_dir_all(folder)?;
         let time = self.began_at.replace([':', '-'], "").replace('T', "-");
@@ -292,10 +290,10 @@ impl Report {
         Ok(page)
     }
 
-    /// Every report of a folder, the oldest first. Other files are passed over.
+    /// Returns summaries of all reports in `folder`, oldest first. Ignores other files.
     ///
     /// # Errors
-    /// What the file system says.
+    /// Fails if the directory or a JSON file in it cannot be read.
     pub(crate) fn read_all(folder: &Path) -> std::io::Result<Vec<Summary>> {
         let mut reports = Vec::new();
         for file in std::fs::read_dir(folder)? {

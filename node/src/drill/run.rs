@@ -1,4 +1,4 @@
-//! One run of a drill, from its beginning in the log to its verdict.
+//! Runs a drill: records its start in the log, injects its faults under probe load, and records the verdict.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,11 +31,11 @@ use crate::output::remark;
 use crate::simulated_port::Scene;
 use crate::time::{exact, now};
 
-/// Before the first fault and after the last, the cluster is watched for so long.
+/// How long write latency is measured before the first fault and after the last.
 const WATCHED: Duration = Duration::from_secs(3);
-/// What a simulated container takes at most, on the port's clock.
+/// Upper bound for screening one simulated container, in port time.
 const CONTAINER: Duration = Duration::from_secs(900);
-/// What a drill takes beside its faults.
+/// Time allowed for the parts of a drill other than its faults.
 const MARGIN: Duration = Duration::from_secs(60);
 
 /// One run of a drill.
@@ -44,7 +44,7 @@ pub(crate) struct Run {
     pub(crate) status: v1::GetStatusResponse,
     pub(crate) drill: DrillFile,
     pub(crate) context: Context,
-    /// Runs it again.
+    /// The command that repeats this drill.
     pub(crate) again: String,
 }
 
@@ -96,7 +96,7 @@ impl Run {
             let back = all_back(members, newest, &before, over, self.back_within()).await;
             seen.expected.push(judge::back(drill, &back));
             if lanes.is_some() {
-                // A container that takes longer has not got its decision.
+                // Containers that take longer are reported as undecided.
                 let _ = tokio::time::timeout(self.screening(), scene.over.cancelled()).await;
             }
             seen.expected.push(steady("afterwards").await);
@@ -173,7 +173,8 @@ impl Run {
         })
     }
 
-    /// Adds what the logs and the alarms say once everything is over. Returns the alarms that were raised.
+    /// Adds the checks that need the final logs and alarms to `observations`. Returns the alarms raised during the
+    /// drill.
     async fn look_back(
         &self,
         seen: &mut Observations,
@@ -181,7 +182,7 @@ impl Run {
         probes: &ProbeResults,
         before: &Alarms,
     ) -> Vec<String> {
-        // What took effect twice stands behind what was acknowledged.
+        // Read to the end of the log, because a duplicate write would follow the acknowledged one.
         let last = self
             .members
             .log_size()
@@ -189,7 +190,7 @@ impl Run {
             .saturating_sub(1)
             .max(probes.newest())
             .max(faults.drill);
-        // The last writes, too, have to be everywhere before anybody is asked for them.
+        // Let the last writes replicate to all nodes before reading them.
         let _ = all_back(&self.members, last, before, Instant::now(), WATCHED).await;
         let (logs, unread) = log::of_each(&self.members, faults.drill, last).await;
         let barrier_orders = self.drill.lanes.as_ref().map(|_| faults.scene.barrier_orders());
@@ -210,7 +211,7 @@ impl Run {
         alarms.extend(logs.iter().flat_map(log::Log::answered));
         alarms.sort();
         alarms.dedup();
-        // Of a fault that did nothing no alarm can tell.
+        // A fault without effect cannot be expected to raise an alarm.
         if seen.aborted.is_none() && seen.faults.iter().all(|fault| fault.proof.is_some()) {
             seen.expected.extend(
                 self.drill
@@ -223,7 +224,7 @@ impl Run {
         alarms
     }
 
-    /// Port seconds in a real one.
+    /// Returns the number of port seconds per real second.
     fn speed(&self) -> f64 {
         f64::from(self.status.port_speed_permille.max(1)) / 1000.0
     }
@@ -232,13 +233,13 @@ impl Run {
         Duration::from_secs(self.drill.holds.back_within_s.into())
     }
 
-    /// What its simulated containers take at most.
+    /// Returns the wall-clock time limit for screening all simulated containers.
     fn screening(&self) -> Duration {
         let containers = self.drill.lanes.as_ref().map_or(0, |lanes| lanes.containers);
         CONTAINER.div_f64(self.speed()).max(MARGIN) * containers
     }
 
-    /// What it takes at most: if each fault has to wait for the one before.
+    /// Returns the drill's worst-case duration, with all faults running sequentially.
     fn longest(&self) -> Duration {
         let faults = || self.drill.faults.iter();
         let takes = |fault: &PlannedFault| {
@@ -254,7 +255,7 @@ impl Run {
         last + of_gateway + faults().map(takes).sum::<Duration>() + self.screening() + self.back_within() + MARGIN
     }
 
-    /// Which entry it begins with.
+    /// Records the start of the drill and returns its log entry.
     async fn begin(&self) -> Result<u64, Failure> {
         let request = v1::BeginDrillRequest {
             context: Some(encode_context(&self.context)),
@@ -275,13 +276,13 @@ impl Run {
     }
 }
 
-/// For whoever does not want to wait until everything is in order. Nodes take back by themselves what nobody asks for.
+/// Exits on the next stop signal, without waiting for recovery. Nodes revert their faults when the leases expire.
 async fn end_at_once() {
     asked_to_stop().await;
     std::process::exit(i32::from(Exit::Interrupted as u8));
 }
 
-/// Ends a drill in the log: that of this entry, else whichever is under way. Says why that was not possible.
+/// Records the end of the drill that started at entry `drill`, or of the running drill if `None`.
 pub(super) async fn end(
     members: &Members,
     context: &Context,

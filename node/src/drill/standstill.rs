@@ -1,4 +1,5 @@
-//! How long the port's own lanes stand still in a drill. The log may take writes all the while.
+//! Measures how long the port's real lanes stall during a drill. A lane can stall even while the cluster accepts
+//! writes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +17,15 @@ const LOOK: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Default)]
 pub(super) struct Standstill {
-    /// When each open lane was last seen with a node and all of its devices. One that never was is not the drill's doing.
+    /// When each open lane was last seen with a node and all of its devices. Lanes that were never healthy are omitted,
+    /// because the drill did not cause their outage.
     whole: BTreeMap<u32, Instant>,
-    /// The longest so far, and of which lane.
+    /// The longest stall so far, and its lane.
     longest: Option<(Duration, u32)>,
 }
 
 impl Standstill {
-    /// Looks at the lanes until it is dropped. Resolves with the reason when one has stood still for longer than `bearable`.
+    /// Polls the lanes until one has stalled for longer than `limit`, then returns the reason for aborting the drill.
     pub(super) async fn watch(&mut self, faults: &Faults<'_>, bearable: Duration) -> String {
         let request = v1::ListLanesRequest {
             consistency: v1::Consistency::Local.into(),
@@ -70,7 +72,7 @@ impl Standstill {
         }
     }
 
-    /// None at a port where no lane works.
+    /// Checks the longest stall against the drill's limit. Returns `None` if the port has no working lane.
     pub(super) fn check(&self, holds: &Holds) -> Option<Check> {
         let most = holds.lane_stands_at_most_s;
         let (held, found) = match self.longest {

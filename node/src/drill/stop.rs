@@ -1,4 +1,4 @@
-//! Stops the running drill from outside the process that leads it.
+//! Stops a drill that another process is running.
 
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_wire::context::Context;

@@ -1,4 +1,4 @@
-//! Simulated containers for a drill: honest ones, until the engine has concluded about each.
+//! Runs compliant simulated containers through the lanes during a drill, until each has a conclusion.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,17 +13,16 @@ use tokio_util::sync::CancellationToken;
 use super::{Exercise, Judges, Options, Outcome, plan};
 use crate::simulated_port::{self, Port, Scene};
 
-/// Between two containers, on the port's clock.
+/// Interval between containers, in port time.
 const EVERY: Duration = Duration::from_secs(60);
-/// How long the cluster has to answer a call.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
-/// Who announces them.
+/// The source system named in the announcements.
 const SOURCE: &str = "drill";
 
-/// Brings containers to simulated lanes, until each has its conclusion or `stop`, and tidies up.
+/// Sends containers through simulated lanes until each has a conclusion or `stop` is cancelled, then cleans up.
 ///
 /// # Errors
-/// What kept them from coming.
+/// Fails if the simulation cannot start, or if a request or the cleanup fails.
 pub(crate) async fn containers_for_drill(
     addresses: &[String],
     wanted: &SimulatedLanes,
@@ -66,8 +65,8 @@ pub(crate) async fn containers_for_drill(
 }
 
 impl Exercise {
-    /// Rules on a case, and sends the same once more, as an officer's browser does that has missed the answer. Says how often it
-    /// took effect.
+    /// Submits a ruling twice, like a browser that retries after a lost response. Returns how many times the ruling was
+    /// applied.
     pub(super) async fn rule(&self, case: u64, proposed: pb::Tier, scene: &Scene) -> anyhow::Result<usize> {
         let ruling = match proposed {
             pb::Tier::Exam => pb::Ruling::Seize,
@@ -89,7 +88,7 @@ impl Exercise {
             ..pb::GetInspectionRequest::default()
         };
         let found = self.ask(&look).await?.inspection.unwrap_or_default();
-        // Where the policy wants two officers, it waits sealed.
+        // If the policy requires four-eyes approval, the ruling stays sealed in `awaited`.
         Ok(found.adjudications.len() + found.awaited.map_or(0, |awaited| awaited.by.len()))
     }
 }

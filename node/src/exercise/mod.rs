@@ -1,12 +1,12 @@
 //! Exercises: simulated containers on simulated lanes of a running cluster.
 //!
-//! They have a terminal and lanes of their own: the scheduler calls real containers up to real lanes alone, and the simulated lane
-//! controller only ever reports containers of its own plan.
+//! An exercise uses a dedicated terminal and lanes, which isolates it from real traffic: the scheduler assigns real
+//! containers only to real lanes, and the simulated lane controller reports only containers from its own plan.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `mod` | the course: lanes, announcements, waiting for officers, tidying up |
-//! | `outcome` | what was hidden, proposed and decided, container by container |
+//! | `mod` | defines lanes, announces containers, waits for officers and cleans up |
+//! | `outcome` | each container's true contents, recommendation and rulings |
 //! | `drill` | containers for a drill, and its simulated officer |
 
 mod drill;
@@ -33,17 +33,15 @@ pub(crate) use self::drill::containers_for_drill;
 pub(crate) use self::outcome::Outcome;
 use crate::simulated_port::{self, Port, Scene, announcement, simulated_lane, start_devices};
 
-/// Where exercises take place.
+/// The terminal reserved for exercises.
 pub(crate) const TERMINAL: &str = "exercise";
-/// The first version of the cluster whose log can say what an exercise is for.
+/// The first cluster version whose log can record exercises.
 const CLUSTER_VERSION: u32 = 2;
-/// What one simulated lane scans in an hour.
 const PER_LANE: u64 = 30;
-/// How often the cluster is asked what became of a container.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Lanes may take so long to come free when the exercise ends. A pass takes minutes.
+/// How long cleanup waits for the lanes to empty. A pass takes minutes.
 const TIDY_WITHIN: Duration = Duration::from_secs(600);
-/// A cluster that does not answer for longer ends the exercise.
+/// The exercise fails if the cluster is unavailable for longer than this.
 const AWAY_AT_MOST: Duration = Duration::from_secs(600);
 
 /// The containers of an exercise, and how they arrive.
@@ -60,12 +58,12 @@ pub(crate) struct Options {
     pub(crate) seed: u64,
 }
 
-/// Runs an exercise until officers have decided every container, or until `asked_to_stop` resolves.
+/// Runs an exercise until officers have decided every container, or until `shutdown` resolves.
 ///
 /// Returns the outcomes so far, together with the error that interrupted the exercise or its cleanup, if any.
 ///
 /// # Errors
-/// If the exercise cannot start, for example because a role is missing.
+/// Fails if the exercise cannot start, for example because a role is missing.
 pub(crate) async fn run(
     nodes: Nodes,
     wanted: &Options,
@@ -89,7 +87,7 @@ pub(crate) async fn run(
         () = asked_to_stop => Ok(()),
     };
     let told = exercise.look_at_all(&mut outcomes).await;
-    // Whatever happened, and with its devices still there: what is on a lane is finished first.
+    // Clean up even after an error. The devices must still be running, so that passes in progress can finish.
     let tidied = exercise.tidy().await.context("cleaning up");
     Ok((outcomes, ended.and(told).and(tidied)))
 }
@@ -100,23 +98,23 @@ fn plan(wanted: &Options, starts_at: Timestamp) -> anyhow::Result<PortPlan> {
     options.arrivals = Arrivals::Constant {
         every_ms: u64::try_from(wanted.every.as_millis())?.max(1_000),
     };
-    // Each family as often as the others: officers are to meet all of them.
+    // Make all threat families equally likely, so that officers encounter each of them.
     let honest = 1.0 - f64::from(wanted.threats) / 100.0;
     options.threat_permille = [((1.0 - honest.powf(1.0 / 6.0)) * 1000.0) as u32; 6];
     options.swapped_permille = 0;
     Ok(PortPlan::new(wanted.seed, wanted.containers, options))
 }
 
-/// The cluster, and what makes the requests of this exercise its own.
+/// A running exercise and its cluster connection.
 struct Exercise {
     nodes: Nodes,
     run: String,
-    /// Who announces the containers.
+    /// The source system named in the announcements.
     source: String,
     judges: Judges,
 }
 
-/// Who has the last word about its containers.
+/// The party that makes the final decision on an exercise's containers.
 enum Judges {
     Officers,
     Engine,
@@ -125,7 +123,7 @@ enum Judges {
 }
 
 impl Exercise {
-    /// Asks the cluster whether it has a place for one, and for its clock. What an earlier one has left behind is tidied up.
+    /// Checks that the cluster can run an exercise, reads its clock, and cleans up after any earlier exercise.
     async fn begin(nodes: Nodes, source: String, judges: Judges) -> anyhow::Result<(Self, PortClock)> {
         let status = asked(nodes.ask(&pb::GetStatusRequest {}).await).context("reading the cluster status")?;
         if status.cluster_version < CLUSTER_VERSION {
@@ -151,7 +149,7 @@ impl Exercise {
         outcome.is_over() || (!matches!(self.judges, Judges::Officers) && outcome.is_concluded())
     }
 
-    /// Two at a time would take each other's lanes away.
+    /// Fails if another exercise is running, because the two would remove each other's lanes.
     async fn refuse_a_second(&self) -> anyhow::Result<()> {
         if self.lanes(TERMINAL).await?.iter().any(serves_exercise) {
             bail!("an exercise is already running: stop it, or wait until it finishes");
@@ -159,7 +157,7 @@ impl Exercise {
         Ok(())
     }
 
-    /// Puts up the lanes and lets the containers come.
+    /// Defines the lanes, starts their devices and sends the containers through.
     async fn hold(&self, port: &Arc<Port>, wanted: &Options, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
         let every_s = wanted.every.as_secs().max(1);
         let count = (3_600 / every_s).div_ceil(PER_LANE).clamp(1, 16) as u32;
@@ -182,7 +180,7 @@ impl Exercise {
         self.play(port, wanted.unmarked, outcomes).await
     }
 
-    /// Announces each container when it is due, and ends its case once officers have decided.
+    /// Announces each container when it is due, and closes its case once it is decided.
     async fn play(&self, port: &Port, unmarked: bool, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
         let begin = port.clock.now();
         while outcomes.iter().any(|outcome| !self.is_over(outcome)) {
@@ -225,7 +223,7 @@ impl Exercise {
             .inspection)
     }
 
-    /// Takes in what became of those that are not over, before they are ended.
+    /// Refreshes all unfinished outcomes. Must run before cleanup closes their cases.
     async fn look_at_all(&self, outcomes: &mut [Outcome]) -> anyhow::Result<()> {
         for outcome in outcomes.iter_mut().filter(|outcome| !outcome.is_over()) {
             if let Some(case) = outcome.case {
@@ -265,7 +263,7 @@ impl Exercise {
             .with_context(|| format!("defining {}", spec.id))
     }
 
-    /// Ends what is left of an exercise: its cases, and its lanes once they are empty.
+    /// Closes the remaining exercise cases, and removes the lanes once they are empty.
     async fn tidy(&self) -> anyhow::Result<()> {
         let end = Instant::now() + TIDY_WITHIN;
         loop {
@@ -283,7 +281,7 @@ impl Exercise {
         }
     }
 
-    /// Ends every case of the terminal that can be ended now, and says how many others there are.
+    /// Closes as many of the exercise terminal's cases as possible, and returns the number remaining.
     async fn end_cases(&self) -> anyhow::Result<usize> {
         let request = pb::ListInspectionsRequest {
             terminal: TERMINAL.to_owned(),
@@ -291,7 +289,7 @@ impl Exercise {
             ..pb::ListInspectionsRequest::default()
         };
         let open = self.ask(&request).await?;
-        // What does not fit on a page is looked at in the next round.
+        // Count further pages as one remaining case, so that the caller runs another round.
         let mut left = usize::from(!open.next_page_token.is_empty());
         for case in open.inspections {
             match case.stage() {
@@ -301,7 +299,7 @@ impl Exercise {
                         equipment_id: case.equipment_id,
                         reason: "the exercise is over".to_owned(),
                     };
-                    // It may have been called up meanwhile.
+                    // The withdrawal fails if the container was assigned to a lane in the meantime.
                     left += usize::from(self.nodes.ask(&request).await.is_err());
                 }
                 pb::Stage::Assigned | pb::Stage::InPass => left += 1,
@@ -333,7 +331,7 @@ impl Exercise {
         Ok(left)
     }
 
-    /// The lanes of a terminal, or of all.
+    /// Lists the lanes of `terminal`, or all lanes if `terminal` is empty.
     async fn lanes(&self, terminal: &str) -> anyhow::Result<Vec<pb::Lane>> {
         let request = pb::ListLanesRequest {
             terminal: terminal.to_owned(),
@@ -342,7 +340,7 @@ impl Exercise {
         Ok(self.ask(&request).await?.lanes)
     }
 
-    /// The answer, also if it takes the cluster a while to come back: an exercise may last for days.
+    /// Sends a request and retries through cluster outages, because an exercise may run for days.
     async fn ask<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
         let end = Instant::now() + AWAY_AT_MOST;
         loop {
@@ -367,14 +365,15 @@ impl Exercise {
     }
 }
 
-/// Whether an exercise is under way on a lane. One that was killed has left lanes without devices.
+/// Returns whether a running exercise is using the lane. Lanes left behind by a killed exercise have no attached
+/// devices and do not count.
 pub(crate) fn serves_exercise(lane: &pb::Lane) -> bool {
     let attached =
         |defined: &pb::LaneDefinition| defined.terminal == TERMINAL && lane.absent.len() < defined.devices.len();
     lane.open && lane.node.is_some() && lane.definition.as_ref().is_some_and(attached)
 }
 
-/// The answer, or in words why there is none.
+/// Reduces a call's error to its status message.
 fn asked<A>(answer: Result<A, Unanswered>) -> anyhow::Result<A> {
     answer.map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
 }

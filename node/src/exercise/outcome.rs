@@ -1,25 +1,25 @@
-//! What became of each container of an exercise.
+//! The outcome of each container in an exercise.
 
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::Visit;
 
-/// What was hidden in a container, what the engine proposed, and what officers decided.
+/// A container's true contents, the engine's recommendation and the officers' rulings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Outcome {
     pub(crate) container: String,
-    /// Something is hidden that should be found.
+    /// Whether the container conceals a threat.
     pub(crate) threat: bool,
-    /// What is really in it.
+    /// A summary of the true contents.
     pub(crate) truth: String,
-    /// Its inspection, once it is announced.
+    /// The inspection number, once the container is announced.
     pub(crate) case: Option<u64>,
-    /// Not specified as long as the engine has not concluded.
+    /// The engine's recommendation, or `Unspecified` until there is a conclusion.
     pub(crate) proposed: pb::Tier,
-    /// How often the one ruling of a simulated officer took effect.
+    /// How many times the simulated officer's ruling was applied. Should be exactly once.
     pub(crate) ruling_counted: Option<usize>,
-    /// Its case was ended, by whomever.
+    /// Whether the case has departed, been withdrawn or been closed.
     ended: bool,
-    /// What each officer decided, in order.
+    /// Each officer's name and ruling, in order.
     pub(crate) decided: Vec<(String, pb::Ruling)>,
 }
 
@@ -50,17 +50,16 @@ impl Outcome {
         self.decided = decided.collect();
     }
 
-    /// The engine has said what it proposes.
     pub(super) fn is_concluded(&self) -> bool {
         self.proposed != pb::Tier::Unspecified
     }
 
-    /// Nobody has anything to decide about it any more.
+    /// Returns whether the container needs no further decision.
     pub(super) fn is_over(&self) -> bool {
         self.ended || self.proposed == pb::Tier::Release || !self.decided.is_empty()
     }
 
-    /// Whether it ended as it should have; none as long as it has not ended.
+    /// Returns whether the decision matches the true contents, or `None` if there is no decision yet.
     pub(crate) fn is_right(&self) -> Option<bool> {
         let released = match self.decided.last() {
             Some((_, ruling)) => *ruling == pb::Ruling::Release,

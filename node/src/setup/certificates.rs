@@ -1,4 +1,4 @@
-//! The installation's CA, and the issue and renewal of its certificates.
+//! Manages the installation's CA, and issues and renews its certificates.
 
 use std::fs::File;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -18,9 +18,9 @@ use crate::output::remark;
 const CA_DIRECTORY: &str = "pki";
 const HOLDERS: [Holder; 5] = [NODE, GATEWAY, DOCUMENTS, WORKER, ROOT];
 const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
-/// Well before the warnings, which start 14 days before the expiry.
+/// Renew well ahead of the expiry warnings, which start 14 days before a certificate expires.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
-/// Short, because a suspended machine may wake up after the expiry.
+/// Kept short, because a suspended machine may wake up with expired certificates.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) fn authority(installation: &Installation) -> anyhow::Result<Authority> {
@@ -71,7 +71,7 @@ fn allowed_hosts(allow: &[String]) -> anyhow::Result<Vec<String>> {
         .collect()
 }
 
-/// Creates or extends the CA, and issues the certificates that are missing or due.
+/// Creates the CA or extends its name constraints, and issues the certificates that are missing or due for renewal.
 pub(super) fn install(installation: &Installation, settings: &Settings, allow: &[String]) -> anyhow::Result<()> {
     let mut hosts = allowed_hosts(allow)?;
     hosts.extend(settings.certificate.is_none().then(|| settings.address.clone()));
@@ -98,7 +98,8 @@ pub(super) fn install(installation: &Installation, settings: &Settings, allow: &
 /// Renews the certificates that are due, and returns their names. Needs no running node.
 pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<&'static str>> {
     let renewed = issue_due(installation, settings, SystemTime::now())?;
-    // A node warns of a client's expiry until it sees the new certificate, and an open connection never shows it.
+    // Present each new certificate to every node. A node keeps warning about a client's expiry until it sees the new
+    // certificate, which never happens on an existing connection.
     for holder in renewed.iter().filter(|holder| **holder != NODE) {
         for endpoint in settings.endpoints() {
             let mut command = commands::command(installation, settings, *holder);
@@ -122,7 +123,7 @@ pub(super) async fn renew_forever(installation: &Installation, settings: &Settin
 
 fn issue_due(installation: &Installation, settings: &Settings, now: SystemTime) -> anyhow::Result<Vec<Holder>> {
     let (authority, dir) = (authority(installation)?, installation.file(CA_DIRECTORY));
-    // The timer may fire while setup runs.
+    // Lock the CA, because the renewal timer may fire while setup is running.
     let lock = File::open(&dir)?;
     lock.lock()?;
     let mut renewed = Vec::new();
@@ -160,7 +161,8 @@ fn is_current(installation: &Installation, holder: Holder, hosts: &[String], now
         })
 }
 
-/// Follows the office's own files, which the node's user may be unable to read. The copy stays if they are gone or unusable.
+/// Refreshes the copy of the user-supplied web certificate, whose files the service user may be unable to read. Keeps
+/// the previous copy if the files are missing or invalid.
 fn copy_web_certificate(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     let Some((certificate, key)) = settings.certificate.as_ref().filter(|(_, key)| key.exists()) else {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Runs this program's own commands against the installation, so that setup has no second way to change a cluster.
+//! Runs CLI commands against the installation, so that setup changes a cluster through the same code as a user does.
 
 use std::process::Stdio;
 
@@ -8,7 +8,8 @@ use tokio::process::Command;
 
 use crate::installation::{Holder, Installation, ROOT, Settings};
 
-/// This program in the configuration directory, with the endpoints and the identity of `holder`.
+/// Builds a command that runs this binary in the configuration directory, with the cluster's endpoints and the identity
+/// of `holder`.
 pub(super) fn command(installation: &Installation, settings: &Settings, holder: Holder) -> Command {
     let running = std::env::current_exe().ok().filter(|program| program.exists());
     let mut command = Command::new(running.as_ref().unwrap_or(&settings.program));
@@ -27,7 +28,7 @@ pub(super) fn command(installation: &Installation, settings: &Settings, holder: 
 pub(super) struct RootShell<'a>(pub(super) &'a Installation, pub(super) &'a Settings);
 
 impl RootShell<'_> {
-    /// Returns a command's JSON output. `fixed` is split at spaces, and `values` are passed as they are.
+    /// Runs a command and returns its JSON output. `subcommand` is split at spaces; `values` are passed verbatim.
     pub(super) async fn run(&self, fixed: &str, values: &[&str]) -> anyhow::Result<Value> {
         let mut command = command(self.0, self.1, ROOT);
         command

@@ -23,7 +23,7 @@ use crate::ownership::SERVICE_USER;
 /// The name under which the scanner is registered.
 pub(super) const SCANNER: &str = "scanner-1";
 
-/// Refuses to take over a node that was configured otherwise, or to replace lost data with an empty cluster.
+/// Refuses to take over a node that setup did not configure, or to replace lost data with an empty cluster.
 pub(super) fn check_existing(installation: &Installation, saved: Option<&Settings>) -> anyhow::Result<()> {
     let (config, data) = (installation.file(NODE_CONFIG), data_directory(installation)?);
     ensure!(
@@ -44,7 +44,7 @@ fn is_packaged(config: &Path) -> bool {
     std::fs::read(config).is_ok_and(|content| content == PACKAGED.as_bytes())
 }
 
-/// The root of a new ext4 volume counts as empty.
+/// Ignores `lost+found`, so that a newly formatted ext4 volume counts as empty.
 fn is_empty(directory: &Path) -> bool {
     !std::fs::read_dir(directory).is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != "lost+found"))
 }
@@ -56,14 +56,14 @@ pub(super) fn read(installation: &Installation, name: &str) -> anyhow::Result<Ta
     }
 }
 
-/// The administrator may have moved the data, as `cluster recover --to` does.
+/// Returns the configured data directory, which may have been moved, for example by `cluster recover --to`.
 fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
     let config = read(installation, NODE_CONFIG)?;
     let configured = config.get("node").and_then(|node| node.get("data_dir")?.as_str());
     Ok(configured.map_or_else(|| installation.data.clone(), |path| installation.config.join(path)))
 }
 
-/// Creates a directory whatever the umask. An existing one keeps its mode.
+/// Creates a directory with `mode`, regardless of the umask. An existing directory keeps its mode.
 pub(super) fn create_directory(path: &Path, mode: u32) -> anyhow::Result<()> {
     if let Some(parent) = path.parent().filter(|_| !path.is_dir()) {
         create_directory(parent, 0o755)?;
@@ -74,7 +74,8 @@ pub(super) fn create_directory(path: &Path, mode: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Leaves folders of earlier runs alone: an empty one would hide that a share is not mounted.
+/// Creates the installation's directories. Scanner and custom backup directories from earlier runs are not recreated,
+/// because an empty directory would mask an unmounted network share.
 pub(super) fn create_directories(
     installation: &Installation,
     settings: &Settings,
@@ -97,7 +98,7 @@ pub(super) fn create_directories(
         if is_new_store || is_default {
             create_directory(&backups, 0o700).context("--backup-to")?;
             if is_default || is_empty(&backups) {
-                // A share may refuse this and be writable all the same.
+                // A network share may reject `chown` and still be writable.
                 let _ = hand_over(installation, &backups);
             }
         }
@@ -131,7 +132,7 @@ pub(super) fn check_access(
         (command, user) = (Command::new("/sbin/runuser"), format!("the user {SERVICE_USER}"));
         command.args(["-u", SERVICE_USER, "--", "test"]);
     }
-    // Without these tools, the services report the problem themselves.
+    // If `test` or `runuser` is missing, skip the check. The services report access problems themselves.
     let denied = command
         .arg(option)
         .arg(directory.join("."))
@@ -145,14 +146,14 @@ pub(super) fn check_access(
     Ok(())
 }
 
-/// Gives the service user the files that root has created in a directory.
+/// Transfers the root-owned files in `directory` to the service user.
 pub(super) fn hand_over(installation: &Installation, directory: &Path) -> anyhow::Result<()> {
     installation
         .service_user()
         .map_or(Ok(()), |user| user.take_over(directory))
 }
 
-/// Writes both configurations, and the data directory of a new cluster.
+/// Writes the node and gateway configurations, and bootstraps a new cluster if the data directory is empty.
 pub(super) fn write(installation: &Installation, settings: &Settings, use_systemd: bool) -> anyhow::Result<()> {
     let path = |path: &Path| Some(Value::from(path.display().to_string()));
     let text = |text: &str| Some(Value::from(text));

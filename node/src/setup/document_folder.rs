@@ -1,4 +1,4 @@
-//! The folder from which the EDI gateway reads an office's documents.
+//! Sets up the folder from which the EDI gateway reads incoming documents.
 
 use std::path::Path;
 
@@ -10,10 +10,11 @@ use super::questions::backup_directory;
 use crate::installation::{Installation, PARTNERS_CONFIG, Settings};
 use crate::output::remark;
 
-/// As long as a backup is kept by default, so that the gateway can submit again what a restore has lost.
+/// Matches the default backup retention, so that the gateway can resubmit documents lost in a restore.
 const KEEP_PROCESSED_DAYS: i64 = 15;
 
-/// Refuses a folder that has other uses, since the gateway removes its files, and a change that would break other partners.
+/// Validates the document folder. It must not overlap other directories, because the gateway removes its files. It
+/// cannot be enabled or disabled if other partners are configured, because that would break them.
 pub(super) fn check(installation: &Installation, settings: &Settings, previous: Option<&Path>) -> anyhow::Result<()> {
     if settings.document_folder.is_some() != previous.is_some() {
         let config = read(installation, PARTNERS_CONFIG)?;
@@ -38,14 +39,15 @@ pub(super) fn check(installation: &Installation, settings: &Settings, previous: 
     ]) {
         ensure!(
             !other.starts_with(folder) && !folder.starts_with(other),
-            "--document-folder: it overlaps {}; choose a folder of its own",
+            "--document-folder: it overlaps {}; choose a separate folder",
             other.display()
         );
     }
     Ok(())
 }
 
-/// Leaves the folder of an earlier run alone: an empty one would hide that a share is not mounted.
+/// Creates the document folder and the gateway's state directory. A folder from an earlier run is not recreated,
+/// because an empty folder would mask an unmounted network share.
 pub(super) fn create(installation: &Installation, folder: &Path, previous: Option<&Path>) -> anyhow::Result<()> {
     let is_new = previous != Some(folder);
     if is_new && !folder.exists() {

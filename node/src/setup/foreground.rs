@@ -1,4 +1,4 @@
-//! Supervises the node, the gateways and the worker where systemd does not.
+//! Supervises the node, the gateways and the worker when systemd is not used.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,8 @@ use crate::installation::{
 };
 use crate::output::remark;
 
-/// Holds the supervisor's process ID. A node would take a name that starts with `PORTCULLIS_` for a configuration key.
+/// Holds the supervisor's process ID. The name must not start with `PORTCULLIS_`, or a node would parse it as a
+/// configuration key.
 const SUPERVISOR_VARIABLE: &str = "SUPERVISED_BY_PORTCULLIS";
 const MIN_RESTART_DELAY: Duration = Duration::from_secs(1);
 const MAX_RESTART_DELAY: Duration = Duration::from_secs(60);
@@ -27,7 +28,7 @@ pub(crate) fn stop_with_supervisor() {
     }
 }
 
-/// The supervised processes, in the order of their start.
+/// The supervised processes, in start order.
 #[derive(Default)]
 pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
 
@@ -48,7 +49,7 @@ impl Children {
                 .arg("--work-dir")
                 .arg(&installation.worker_state),
         };
-        // With a process group of its own, it misses Ctrl-C and is stopped in order.
+        // A separate process group shields the child from Ctrl-C, so that the supervisor controls the shutdown order.
         command
             .env(SUPERVISOR_VARIABLE, std::process::id().to_string())
             .stdout(std::io::stderr())

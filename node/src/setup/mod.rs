@@ -91,7 +91,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     }
     systemd::start_node()?;
     let provisioned = provision::run(installation, &mut settings).await;
-    // An existing installation keeps its services even if it has no quorum just now.
+    // Start the services of an existing installation even if it currently has no quorum.
     if settings.provisioned {
         systemd::start_clients(&settings)?;
     }

@@ -45,7 +45,7 @@ fn addresses_in(routes: &str) -> Vec<IpAddr> {
     found.into_iter().collect()
 }
 
-/// This machine's address, if there is no choice.
+/// Returns this machine's address if it has exactly one.
 pub(super) fn only_address() -> Option<IpAddr> {
     let addresses = local_addresses();
     addresses.first().copied().filter(|_| addresses.len() == 1)
@@ -55,7 +55,7 @@ pub(super) fn is_local(address: IpAddr) -> bool {
     !address.is_unspecified() && TcpListener::bind((address, 0_u16)).is_ok()
 }
 
-/// The address to listen on, so that connections to `host` arrive.
+/// Returns the local address to listen on in order to receive connections to `host`.
 pub(super) fn listen_address(host: &str) -> anyhow::Result<IpAddr> {
     let found = match host.parse::<IpAddr>() {
         Ok(address) => Some(address).filter(|address| is_local(*address)),

@@ -1,4 +1,4 @@
-//! Gives the running cluster its roles, policy, scanner and first administrator.
+//! Provisions the running cluster with roles, a policy, a scanner and the first administrator.
 
 use std::time::{Duration, Instant};
 
@@ -39,7 +39,7 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
         activate_policy(&shell).await?;
     }
     register_scanner(&shell).await?;
-    // `status` exits with an error while a node is down, and lists the members nonetheless.
+    // Ignore the exit code: `status` fails while a node is down, but still lists the members.
     let mut status = commands::command(installation, settings, ROOT);
     let status = Box::pin(status.args(["status", "--output=json"]).output()).await?;
     if let Ok(status) = serde_json::from_slice::<Value>(&status.stdout) {
@@ -59,7 +59,7 @@ fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Replaces only the policy that every cluster starts with, which nobody has activated.
+/// Activates the X-ray-only policy if the cluster still has its initial policy.
 async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let listed = shell.run("policy ls", &[]).await?;
     let is_initial = |policy: &Value| policy["active"] == true && policy["activation"]["principal"] == "";
@@ -70,7 +70,8 @@ async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Sets the key last. A scanner that has one is therefore complete, even in restored data, and its lane keeps its mode.
+/// Registers the scanner. The key is set last, so a scanner with a key is fully registered, even in restored data, and
+/// its lane's mode is left unchanged.
 async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let RootShell(installation, settings) = shell;
     let key = shell.run("scanner key --config", &[GATEWAY_CONFIG]).await?;
@@ -84,7 +85,7 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let terminal = known
         .and_then(|known| known["terminal"].as_str())
         .unwrap_or(&settings.terminal);
-    // Later on, a missing scanner or key is the administrator's choice.
+    // After provisioning, a missing scanner or key means that the administrator removed it.
     if known_key == key || (known_key.is_empty() && settings.provisioned) {
         return Ok(());
     }
@@ -100,13 +101,13 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
         .map(drop)
 }
 
-/// Puts the scanner on an unscheduled, observe-only lane. That is lane 1, unless the data came with lanes of its own.
+/// Adds the scanner on an unscheduled, observe-only lane. Uses lane 1 unless the cluster already has lanes.
 async fn add_observed_scanner(shell: &RootShell<'_>, terminal: &str) -> anyhow::Result<()> {
     let listed = shell.run("lane ls", &[]).await?;
     let terminal_option = format!("--terminal={terminal}");
     let mut values = vec![SCANNER, terminal_option.as_str()];
     values.extend(items(&listed["lanes"]).is_empty().then_some("--lane=1"));
-    // A closed weekend raises no alarm. A dead gateway or a vanished folder is reported regardless.
+    // `--quiet 3d` avoids an alarm over a weekend without scans. A dead gateway or a missing folder is still reported.
     let added = shell.run("scanner add --kind radiography --quiet 3d", &values).await?;
     let lane = added["lane"].as_u64().context("the scanner has no lane")?;
     shell.run("lane observe", &[&lane.to_string(), REASON]).await?;

@@ -16,7 +16,7 @@ use crate::output::remark;
 
 const DEFAULT_PORT: u16 = 7401;
 
-/// The source of answers; `None` takes the defaults.
+/// Reads interactive answers. With `None`, every question gets its default.
 struct Prompt(Option<Box<dyn BufRead>>);
 
 impl Prompt {
@@ -58,7 +58,7 @@ impl Prompt {
     }
 }
 
-/// Returns valid settings, and changes nothing. Only the first run asks questions.
+/// Resolves and validates the settings without changing the system. Prompts only on the first run.
 pub(super) fn resolve(
     args: &SetupArgs,
     installation: &Installation,
@@ -99,7 +99,7 @@ pub(super) fn resolve(
     )?;
     let backup_to = prompt.ask(
         ("--backup-to", args.backup_to.as_deref()),
-        "Directory or URL for nightly backups, best on another machine",
+        "Directory or URL for nightly backups, preferably on another machine",
         &saved.map_or_else(
             || installation.default_backups.display().to_string(),
             |saved| saved.backup_to.clone(),
@@ -113,7 +113,7 @@ pub(super) fn resolve(
     {
         ensure!(
             !own.starts_with(&scanner_folder),
-            "--scanner-folder: it contains {}, whose files would be taken for scans; choose another folder",
+            "--scanner-folder: it contains {}, whose files would be mistaken for scans; choose another folder",
             own.display()
         );
     }
@@ -182,14 +182,15 @@ fn ask_address(
     )?;
     let port = args.port.or(saved.map(|saved| saved.listen.port()));
     let listen = SocketAddr::new(ip, port.unwrap_or(DEFAULT_PORT));
-    // A working installation must not be stopped for a port that is taken.
+    // Check the new port now, so that a port conflict is found before the running installation is stopped.
     if saved.is_some_and(|saved| saved.listen != listen) {
         TcpListener::bind(listen).with_context(|| format!("--port: cannot listen on {listen}"))?;
     }
     Ok((address, listen))
 }
 
-/// Returns the roles that the administrator has yet to get. `saved` is a previous run with the same administrator.
+/// Returns the roles still to be granted to the administrator. `saved` holds the previous settings if they name the
+/// same administrator.
 fn ask_roles(prompt: &mut Prompt, args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<Vec<String>> {
     let mut roles = Vec::from_iter(args.roles.iter().map(ToString::to_string));
     if roles.is_empty() {
@@ -248,7 +249,7 @@ fn parse_store(text: &str) -> anyhow::Result<String> {
     Ok(url.map_err(|()| anyhow!("{text} is not a directory"))?.to_string())
 }
 
-/// The directory of a store that is on this machine.
+/// Returns the directory of a `file://` backup URL, or `None` for other URLs.
 pub(super) fn backup_directory(store: &str) -> Option<PathBuf> {
     Url::parse(store)
         .ok()

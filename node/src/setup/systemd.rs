@@ -1,4 +1,5 @@
-//! Installs and starts the systemd units. A bare binary writes the same files as the package, which can later replace them.
+//! Installs and starts the systemd units. A standalone binary writes the same files as the package, so the package can
+//! replace them later.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -40,7 +41,7 @@ const UNITS: [(&str, &str); 6] = [
 const SYSUSERS: &str = include_str!("../../../deploy/systemd/portcullis.sysusers");
 const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
 
-/// The test of sd_booted(3).
+/// Returns whether systemd is running, using the same test as sd_booted(3).
 pub(super) fn is_running() -> bool {
     Path::new("/run/systemd/system").is_dir()
 }
@@ -84,7 +85,7 @@ pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &S
 /// Writes the units, and leaves the services stopped.
 pub(super) fn install(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
     if has_package() {
-        // The worker makes and tests the backups.
+        // These timers are redundant, because the worker creates and tests the backups.
         systemctl(&[
             "disable",
             "--now",
@@ -114,7 +115,7 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
     systemctl(&["stop", WORKER, GATEWAY, NODE])
 }
 
-/// Does not wait, because the unit has no start timeout.
+/// Starts the node without blocking, because its unit has no start timeout.
 pub(super) fn start_node() -> anyhow::Result<()> {
     systemctl(&["enable", NODE, RENEWAL_TIMER])?;
     systemctl(&["start", "--no-block", NODE, RENEWAL_TIMER])
@@ -164,7 +165,7 @@ fn overrides(installation: &Installation, settings: &Settings) -> Vec<(&'static 
     all
 }
 
-/// Relaxes the sandbox where it would hide a directory.
+/// Returns the directive that makes `directory` visible in the unit's sandbox, if one is needed.
 fn expose(directory: &Path) -> &'static str {
     let is_under = |roots: &[&str]| roots.iter().any(|root| directory.starts_with(root));
     if is_under(&["/home", "/root", "/run/user"]) {

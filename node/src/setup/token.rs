@@ -1,4 +1,4 @@
-//! `portcullis node setup`: makes a machine with the package a member of a cluster, from a token.
+//! `portcullis node setup`: configures the packaged service as a cluster member, from a join token.
 
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::cli::{GlobalOptions, NodeSetupArgs, print_document};
 use crate::invitation::Invitation;
 use crate::ownership::Owner;
 
-/// The configuration that the package writes without a token. It is the only one that may be replaced.
+/// The default configuration installed by the package. No other configuration may be overwritten.
 pub(super) const PACKAGED: &str = include_str!("../../../deploy/debian/node.toml");
 
 pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Result<()> {
@@ -28,7 +28,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
         .parent()
         .filter(|parent| !parent.as_os_str().is_empty() && !parent.exists())
     {
-        std::fs::create_dir_all(parent).with_context(|| format!("making {}", parent.display()))?;
+        std::fs::create_dir_all(parent).with_context(|| format!("creating {}", parent.display()))?;
         owner.map(|owner| owner.take_over(parent)).transpose()?;
     }
     let files = invitation.install(&args.config_dir, &args.data_dir)?;
@@ -52,7 +52,7 @@ pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Resul
     )
 }
 
-/// Lets the service read a file, and only root change it.
+/// Makes a file readable by the service and writable only by root.
 fn share(file: &Path, owner: Owner) -> std::io::Result<()> {
     chown(file, None, Some(owner.group))?;
     std::fs::set_permissions(file, std::fs::Permissions::from_mode(0o640))

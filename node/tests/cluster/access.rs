@@ -1,4 +1,4 @@
-//! A cluster with certificates, made and used as a port would: by the commands alone.
+//! Tests mTLS and role-based access control, using only CLI commands as an operator would.
 
 use std::path::Path;
 
@@ -44,7 +44,7 @@ async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
         "{logged:?}"
     );
 
-    // A revocation holds at once, on whichever node.
+    // Revoking a role takes effect on every node without a restart.
     port.grant("person/ben", "viewer", &[]).await;
     port.by("person-ben", &["lane", "ls"]).await.good();
     port.grant("person/ben", "officer", &["--terminal", "T2"]).await;
@@ -72,7 +72,8 @@ async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
 async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_honest_hear_why() {
     let port = Port::found().await;
     let endpoints = port.addresses.join(",");
-    // Whoever shows nothing is told at once what is missing, and that nothing was written.
+    // Without a certificate, the command fails immediately, names the missing option and states that nothing was
+    // written.
     let announce = ["announce", "--equipment", "TEMU3412100", "--goods", "steel"];
     let plain = run(&[&announce[..], &["--endpoint", &endpoints]].concat()).await;
     refused(&plain, "--identity FILE");
@@ -110,12 +111,12 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
     run(&["pki", "revoke", "--dir", &port.path("pki"), "system/tos-1"])
         .await
         .good();
-    eventually("the certificate does not count any more", async || {
+    eventually("the certificate is rejected", async || {
         let seen = port.by("system-tos-1", &["lane", "ls"]).await;
         if seen.code == Some(0) { Err(seen.stdout) } else { Ok(()) }
     })
     .await;
-    // Each node reloads the revocation list by itself.
+    // Each node reloads the revocation list independently.
     let revoked = eventually("the leader refuses the certificate", async || {
         let seen = port.by("system-tos-1", &announce).await;
         if seen.stderr.contains("NOT_PERMITTED") {
@@ -127,19 +128,19 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
     .await;
     refused(&revoked, "CERTIFICATE_REFUSED");
 
-    // A node's certificate is good for what nodes do.
+    // A node's certificate permits only the operations that nodes need.
     port.by("node-2", &["lane", "ls"]).await.good();
     let by_node = ["access", "grant", "person/eve", "officer", "--reason", "night"];
     refused(&port.by("node-2", &by_node).await, "NOT_PERMITTED");
 
-    // Nor does what was open go on.
+    // The revocation also closes the event stream that was already open.
     let mut remark = String::new();
     let cut = remarks.read_line(&mut remark);
-    tokio::time::timeout(RUN, cut).await.expect("it is cut off").unwrap();
+    tokio::time::timeout(RUN, cut).await.expect("the stream should be closed").unwrap();
     assert!(remark.contains("unavailable on all nodes"), "{remark}");
     following.kill().await.unwrap();
 
-    // A node that shows the certificate of another one does not start.
+    // A node refuses to start with another node's certificate.
     let text = std::fs::read_to_string(port.path("node-2.toml")).unwrap();
     let swapped = text.replace("node-2.pem", "node-3.pem").replace("data-2", "data-9");
     std::fs::write(port.path("swapped.toml"), swapped).unwrap();
@@ -166,7 +167,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
         log.matches("new certificates hold").count()
     };
     let mut sent = 0;
-    // Announces until all nodes have read their files once more.
+    // Keeps announcing containers until all nodes have reloaded their certificates.
     let mut until_read = async |before: [usize; 3]| {
         let from = sent;
         while (1..=3).any(|node| times(node) == before[node - 1]) || sent < from + 5 {
@@ -174,7 +175,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
             let announce = ["announce", "--equipment", &equipment, "--goods", "steel"];
             port.by("system-tos-1", &announce).await.good();
             sent += 1;
-            assert!(sent < from + 200, "the nodes do not read their certificates again");
+            assert!(sent < from + 200, "the nodes did not reload their certificates");
         }
     };
     let now = || [1, 2, 3].map(times);
@@ -191,7 +192,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
     }
     until_read(before).await;
 
-    // First everybody believes both authorities, then gets a certificate of the new one, then the old one goes.
+    // Rotate the CA: trust both CAs, issue certificates from the new one, then remove the old one.
     let next = port.path("next");
     run(&["pki", "init", "--dir", &next, "--name", "north"]).await.good();
     let (old, new) = (read("pki/authority.pem"), read("next/authority.pem"));
@@ -227,7 +228,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
     let before = now();
     write("authorities.pem", &new);
     until_read(before).await;
-    // Ben has one of the old authority.
+    // Ben's certificate is still from the old CA.
     refused(&port.by("person-ben", &["cluster", "status"]).await, "with the CA");
     let status = port.by("person-ana", &["cluster", "status"]).await.good();
     assert_eq!(status["health"], "healthy", "{status}");
@@ -256,7 +257,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
     let log = std::fs::File::create(port.path("log-4")).unwrap();
     let mut joining = program();
     joining.args(["node", "join", &token, "--dir", &dir]).stderr(log);
-    // As the others have it.
+    // Use the same timeouts as the other nodes.
     joining.envs(Timeouts::Long.environment());
     let _joining = joining.spawn().unwrap();
     eventually("node 4 votes", async || {
@@ -273,7 +274,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
     })
     .await;
 
-    // Asked of a node that has to pass it on.
+    // Send the request to a follower, which must forward it to the leader.
     let status = port.by("person-ana", &["cluster", "status"]).await.good();
     let follower = (1..=3).find(|node| status["leader"] != *node).unwrap();
     let remove = ["cluster", "remove", "4", "--principal", "person/ben"];

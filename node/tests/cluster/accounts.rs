@@ -23,11 +23,11 @@ const ADMINISTRATOR: &str = "person-ana";
 const ROOT: &str = "node-1";
 const DISPUTED: &str = "TGHU1234567";
 
-/// Prints every row of a lake, whose files are compressed.
+/// A script that prints every row of a Parquet export, whose compressed files cannot be searched directly.
 const PRINT_LAKE: &str = "import duckdb, glob, sys
 for file in glob.glob(sys.argv[1] + '/*/*.parquet'): print(duckdb.read_parquet(file).fetchall())";
 
-/// An independent authenticator app. Its arguments are the key and an offset in steps.
+/// An independent TOTP implementation. Its arguments are the key and an offset in time steps.
 const APP: &str = "import base64, hmac, sys, time
 step = int(time.time()) // 30 + int(sys.argv[2])
 mac = hmac.digest(base64.b32decode(sys.argv[1]), step.to_bytes(8, 'big'), 'sha1')
@@ -114,7 +114,7 @@ impl Office {
         curl(&self.port, &Vec::from_iter(words.iter().map(String::as_str))).await
     }
 
-    /// Sends a form that logs in, and saves the session for the command line. Returns the page in either case.
+    /// Submits a login form and saves the session for the CLI. Returns the response page, as `Err` if the login failed.
     async fn submit(&self, name: &str, path: &str, fields: &[(&str, &str)]) -> Result<String, String> {
         let page = self.open(path, &[fields, &[("name", name)]].concat()).await;
         let Some(secret) = between(&page, "portcullis-session=", ';').pop() else {
@@ -185,7 +185,7 @@ impl Office {
         assert!(tried.stderr.contains("NOT_CONFIRMABLE"), "{tried:?}");
     }
 
-    /// After a find, `eva` releases a container and `kim` seizes it.
+    /// Creates a disputed case: after an examination finds undeclared goods, `eva` rules to release and `kim` to seize.
     async fn disagree(&self, container: &str) {
         self.until(
             "system-tos-1",
@@ -209,7 +209,7 @@ impl Office {
         assert_eq!(self.by("eva", &seize).await.good()["awaits_officer"], false);
     }
 
-    /// None of the names that the administrator controls is a second officer, or can confirm one.
+    /// Asserts that no account controlled by the administrator can act as a second officer or confirm one.
     async fn assert_one_person(&self, container: &str) {
         let link = self
             .by(ADMINISTRATOR, "access link person/ghost --reason test")
@@ -260,7 +260,7 @@ fn files_under(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Hex makes binary content searchable as text. Preallocated space at the end is left out.
+/// Returns the file as hex, so that binary content can be searched as text. Omits preallocated space at the end.
 fn hex_of(file: &Path) -> String {
     let bytes = std::fs::read(file).unwrap();
     let used = bytes
@@ -270,7 +270,8 @@ fn hex_of(file: &Path) -> String {
     hex::encode(&bytes[..used.min(bytes.len())])
 }
 
-/// Searches a node's data directory, its output, its telemetry, an audit pack and the exports. Only the personal store has credentials.
+/// Asserts that credentials appear only in the personal data store. Searches a node's data directory, output and
+/// telemetry, an audit pack and the exports.
 fn assert_no_secrets(office: &Office) {
     let node = office.console + 1;
     let store = PathBuf::from(office.port.path(&format!("data-{node}"))).join(portcullis_personal::DIRECTORY);
@@ -313,7 +314,8 @@ fn assert_no_secrets(office: &Office) {
     }
 }
 
-/// The administrator tries to become two officers: with new accounts, a second administrator name, and a promoted spare account.
+/// Asserts that the administrator cannot pose as two officers by using new accounts, a second administrator account or
+/// a promoted spare account.
 async fn takeovers_fail(office: &mut Office) -> [(&'static str, Person); 3] {
     let it2 = office
         .enrol(ADMINISTRATOR, "user add it2 --role administrator --role officer")
@@ -337,7 +339,7 @@ async fn takeovers_fail(office: &mut Office) -> [(&'static str, Person); 3] {
     [("it2", it2), ("x", x), ("spare", spare)]
 }
 
-/// The stranger even shares the officer's address.
+/// Failed logins must not lock the officer out, even if they come from the officer's own IP address.
 async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Person) {
     eventually("the stranger is delayed", async || {
         let page = office.log_in("eva", "not her password", "000000").await.unwrap_err();
@@ -509,7 +511,7 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
     let events = office.by(ADMINISTRATOR, "events tail --no-follow").await.stdout;
     assert!(events.contains("credentials_replaced"), "{events}");
     std::fs::write(office.port.path("events"), events).unwrap();
-    eventually("the span of the concession arrives", async || {
+    eventually("the ruling's span arrives", async || {
         let arrived = String::from_utf8_lossy(received.lock().unwrap().as_slice()).contains("portcullis.ruling");
         arrived.then_some(()).ok_or_else(String::new)
     })

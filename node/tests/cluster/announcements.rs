@@ -1,4 +1,5 @@
-//! What is announced changes: further declarations, amendments, exits that nobody allowed, and the alarms about them.
+//! Tests changes to an announced container: additional declarations, amendments, and unauthorised exits with their
+//! alarms.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ fn document(reference: &str) -> pb::Document {
     }
 }
 
-/// Goods that a consignee declares under a reference.
+/// Builds a declaration with one goods item.
 fn declaration(reference: &str, code: &str, mass_kg: u64) -> pb::Manifest {
     pb::Manifest {
         document: Some(document(reference)),
@@ -57,7 +58,7 @@ async fn declarations_of_one_container_count_together_and_can_be_amended_and_wit
     let met = cluster.announce(&second).await;
     assert_eq!((met.known, met.inspection), (true, first.inspection));
     assert_eq!(met.stage(), pb::Stage::Announced);
-    assert_eq!(cluster.announce(&second).await, met, "the first answer again");
+    assert_eq!(cluster.announce(&second).await, met, "a retry returns the same response");
 
     let case = cluster.inspection(1, first.inspection).await.inspection.unwrap();
     let manifest = case.manifest.unwrap();
@@ -105,7 +106,7 @@ async fn declarations_of_one_container_count_together_and_can_be_amended_and_wit
     let again = cluster
         .announce(&announcement("f", declaration("A-1", "0901", 1_300)))
         .await;
-    assert!(!again.known, "its number is free");
+    assert!(!again.known, "a withdrawn container can be announced anew");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -162,7 +163,7 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
         Refused::new(Code::NotFound, "UNKNOWN_ALARM", "alarm")
     );
 
-    // It is back, and goes through its lane.
+    // The container is brought back and scanned.
     scanned(&cluster, no, visit, 1).await;
     let adjudicate = async |request: &str, ruling: pb::Ruling| {
         let request = pb::AdjudicateRequest {
@@ -202,7 +203,7 @@ async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_releas
         .inspections(1)
         .report_departure(deadline(departed, CALL))
         .await
-        .expect("a second report is no error");
+        .expect("reporting a departure is idempotent");
     assert_eq!(list(&mut alarms).await, []);
 
     let events = cluster.events(1, 0, cluster.head().await.size).await;

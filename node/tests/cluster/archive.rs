@@ -1,4 +1,5 @@
-//! Readings go into the port's archive before they leave the nodes' disks, and come back from there when asked for.
+//! Tests that readings are archived before they are deleted from the nodes' disks, and are fetched from the archive on
+//! request.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -23,7 +24,8 @@ async fn run(cluster: &Cluster, words: &[&str]) -> Finished {
     portcullis(&[words, &["--endpoint", &endpoint, "-o", "json"]].concat(), RUN).await
 }
 
-/// What a node gives under a digest, from its own disk alone if `here`.
+/// Fetches the readings stored under `digest` from a node, and returns the digest of the received data. With
+/// `local_only`, the node reads only its own disk.
 async fn get(cluster: &Cluster, node: u64, digest: Digest, here: bool) -> Result<Digest, Status> {
     let request = pb::GetReadingRequest {
         target: Some(Target::Digest(digest.0.to_vec().into())),
@@ -38,7 +40,7 @@ async fn get(cluster: &Cluster, node: u64, digest: Digest, here: bool) -> Result
     Ok(Digest::of(&decode_kept(&readings)))
 }
 
-/// Lets a container pass and leave, moves its readings to an archive, and gets them back. Returns their digests.
+/// Scans a container, lets it depart, archives its readings and fetches them back. Returns their digests.
 async fn moved_and_back(archive: &str) -> Vec<Digest> {
     let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
@@ -114,12 +116,12 @@ async fn readings_move_to_a_folder_and_come_back_from_it() {
         let file = kinds
             .iter()
             .find(|file| file.exists())
-            .expect("each is a file under its digest");
+            .expect("each reading is stored in a file named by its digest");
         assert_eq!(Digest::of(&std::fs::read(file).unwrap()), digest);
     }
 }
 
-/// Needs SeaweedFS in PORTCULLIS_TEST_S3, and a pair of made-up keys in the AWS variables.
+/// Needs the SeaweedFS binary in `PORTCULLIS_TEST_S3`, and dummy keys in the AWS environment variables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: backup"]
 async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
@@ -134,7 +136,7 @@ async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
     store.kill().await.unwrap();
 }
 
-/// Starts SeaweedFS with the bucket `readings`. Returns it with its port and its directory.
+/// Starts SeaweedFS with the bucket `readings`. Returns the process, its port and its data directory.
 pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tempfile::TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let port = free_port().unwrap().port();
@@ -158,7 +160,7 @@ pub(crate) async fn s3_server(server: &Path) -> (tokio::process::Child, u16, tem
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    // It listens before it has made the bucket.
+    // SeaweedFS accepts connections before it has created the bucket.
     eventually("the bucket can be listed", async || {
         let mut list = crate::support::program();
         list.args(["cluster", "list-backups", "--from", "s3://readings/empty"]);

@@ -1,4 +1,5 @@
-//! Exports from running clusters, verified offline. The forgeries are in `portcullis-audit`.
+//! Exports audit packs from running clusters and verifies them offline. Tests with forged packs are in
+//! `portcullis-audit`.
 
 use std::path::{Path, PathBuf};
 
@@ -135,7 +136,8 @@ async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() 
     assert_eq!(count(&verify(&period).await, "documents", None), 1);
     assert!(mentions(&period, "Lindqvist"));
 
-    // The seizure protects its records after the container has left, and the list that it shares with another trader.
+    // Even after departure, a seizure protects the case's records from erasure, including the list shared with another
+    // trader.
     for container in [CONTAINER, OTHER] {
         eventually("the container leaves", async || {
             let left = by(&port, tos, &format!("inspection depart {container}")).await;

@@ -1,5 +1,4 @@
-//! A node's folder is backed up, while it runs or after it has stopped, and restored as a new cluster, which serves what the old one
-//! knew.
+//! Tests backing up a running or stopped node, and restoring the backup as a new cluster with the same data.
 
 mod lost_images;
 mod verified;
@@ -32,7 +31,7 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let first = announce("req-1", "MSKU1234565", "T9");
     let kept = cluster.announce(&first).await;
-    // So many that the log has a bundle, and more than that.
+    // Write enough entries to fill more than one log bundle.
     let more: Vec<_> = (0..2200)
         .map(|number| announce(&format!("more-{number}"), &format!("MORE{number}"), "T9"))
         .collect();
@@ -43,7 +42,7 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     let data = cluster.node(2).data();
     let to = data.with_extension("backup");
 
-    // Nobody answers where this asks.
+    // Backing up a running node fails if its endpoint is unreachable.
     let alone = ["backup", "--endpoint", "127.0.0.1:1", "--timeout", "100ms"];
     let busy = run(&alone, &[("--data-dir", &data), ("--to", &to)]).await;
     assert!(busy.stderr.contains("node-2 is running, but the request"), "{busy:?}");
@@ -56,7 +55,7 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     nothing_is_left_of_a_backup_that_failed(&data).await;
     damage_is_refused_and_named(&to).await;
 
-    // As node 9 of a cluster that nobody else belongs to.
+    // Restore as node 9, the only member of a new cluster.
     let address = crate::support::free_port().unwrap();
     let mut config = cluster.config("restored", 9, address);
     let cluster_id = ClusterId(rand::random());
@@ -84,14 +83,14 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     assert_eq!(
         answer.encode_to_vec(),
         kept.encode_to_vec(),
-        "the first answer, byte for byte"
+        "a retry returns the original response, byte for byte"
     );
     assert!(cluster.inspection(9, kept.inspection).await.inspection.is_some());
     cluster.ready().await;
 
     let size = made["log_size"].as_u64().unwrap();
     let event = cluster.events(9, size, size + 1).await.remove(0);
-    assert_eq!(event.kind, "restored", "the first thing that the new cluster says");
+    assert_eq!(event.kind, "restored", "first event of the new cluster");
     let detail: Value = serde_json::from_str(&event.detail_json).unwrap();
     assert_eq!(detail["former_cluster_id"], made["cluster_id"]);
     assert_eq!(
@@ -100,10 +99,10 @@ async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew
     );
     assert!(
         event.command_number > made["command_number"].as_u64().unwrap(),
-        "numbers go on"
+        "command numbers continue from the backup"
     );
 
-    // Others join it; ids of the old cluster are not given again.
+    // New nodes can join, and the old cluster's node IDs are not reused.
     assert_eq!(cluster.join("tenth", 9).await, 10);
     cluster.head().await;
 }
@@ -123,7 +122,7 @@ async fn nothing_is_left_of_a_backup_that_failed(data: &Path) {
     assert_ne!(refused.code, Some(0), "{refused:?}");
     let says = format!("{} is damaged", bundle.display());
     assert!(refused.stderr.contains(&says), "{refused:?}");
-    assert!(!to.exists(), "half a backup would be in the way of the next");
+    assert!(!to.exists(), "a partial backup would block the next one");
     std::fs::write(&bundle, whole).unwrap();
 }
 
@@ -144,7 +143,7 @@ async fn damage_is_refused_and_named(backup: &Path) {
         refused.stderr.contains(name) && refused.stderr.contains("is damaged"),
         "{refused:?}"
     );
-    assert!(!target.exists(), "nothing is half done");
+    assert!(!target.exists(), "a failed restore leaves no files");
     std::fs::write(&file, whole).unwrap();
 }
 
@@ -172,7 +171,7 @@ async fn a_node_is_backed_up_while_containers_come_and_restored_under_its_own_nu
     let paths = [("--data-dir", data.as_path()), ("--to", to.as_path())];
     let made = tokio::select! {
         made = run(&words, &paths) => made.good(),
-        () = announcing => unreachable!("it goes on for ever"),
+        () = announcing => unreachable!("the load loop never ends"),
     };
     assert_eq!(made["readings_missing"], 0, "{made}");
     assert!(made["readings"].as_u64().unwrap() >= 3, "{made}");

@@ -1,4 +1,5 @@
-//! What cannot be is refused with its reason and field, leaves no trace in the log, and harms nobody.
+//! Tests that invalid input is refused with a reason and field, is not written to the log, and leaves the cluster
+//! working.
 
 use std::time::Duration;
 
@@ -17,7 +18,6 @@ use tonic::{Code, Response, Status};
 use crate::support::{Attached, Cluster, Refused, announce, context, deadline, device, portcullis, sensor_of, sign_as};
 
 const CALL: Duration = Duration::from_secs(5);
-/// No lane stands there.
 const QUIET: &str = "T9";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -35,7 +35,7 @@ async fn bad_requests_are_refused_with_reason_and_field_leave_no_trace_and_do_no
     attachments_that_cannot_be(&cluster).await;
     a_message_beyond_the_limit(&cluster).await;
 
-    // Only the cluster may have written about itself meanwhile.
+    // Only the cluster's internal events may have been logged in the meantime.
     let after = cluster.head().await.size;
     for event in cluster.events(2, before, after).await {
         let ours = matches!(
@@ -66,7 +66,7 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     let mut camera = Attached::attach(&channel, 1, "lane-1-ocr", 5).await;
     let mut controller = Attached::attach(&channel, 1, "lane-1-controller", 5).await;
 
-    // Before a pass, and for containers that nobody announced.
+    // A reading before the pass starts is refused, as is the arrival of an unannounced container.
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let first = (InspectionNo(inspection), PassNo(1));
     let about = Some((first, &equipment));
@@ -80,7 +80,7 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
         .await;
     assert_eq!(controller.refusal().await.1, "UNKNOWN_CONTAINER");
 
-    // A pass of the container that stands there.
+    // Start a pass for the announced container.
     controller
         .say(FromDevice::Arrived {
             equipment: equipment.clone(),
@@ -95,7 +95,7 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     forged.signature[10] ^= 1;
     scale.say(FromDevice::Reading(forged)).await;
     assert_eq!(scale.refusal().await.1, "SIGNATURE_INVALID");
-    // Signed by another device of the lane, in the name of this one.
+    // A weighbridge reading signed with the key of another device on the lane.
     let mut foreign = scale.reading(weighing(), about, SampleNo(1));
     sign_as("lane-1-ocr", &mut foreign);
     scale.say(FromDevice::Reading(foreign)).await;
@@ -116,13 +116,13 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     if size > before {
         let logged = cluster.events(2, before, size).await;
         let recorded = logged.iter().any(|event| event.kind.starts_with("evidence"));
-        assert!(!recorded, "what is refused is not in the log: {logged:?}");
+        assert!(!recorded, "refused readings must not be logged: {logged:?}");
         let timeline = cluster.inspection(2, inspection).await.timeline;
         let changed = timeline.iter().any(|event| event.entry >= before);
         assert!(!changed, "no entry is about the inspection: {timeline:?}");
     }
 
-    // The stream has gone on through all of that.
+    // The device streams remain usable after the refusals.
     let read = camera.reading(recognition(), about, SampleNo(1));
     camera.say(FromDevice::Reading(read)).await;
     camera
@@ -149,7 +149,7 @@ async fn readings_that_cannot_be_are_refused_become_findings_and_never_lead_to_a
     let tier = case.conclusion.as_ref().unwrap().tier();
     assert!(
         matches!(tier, pb::Tier::Review | pb::Tier::Exam),
-        "radiation was never seen: {tier:?}"
+        "must not be released without radiation evidence: {tier:?}"
     );
     let weighed = case
         .evidence
@@ -248,7 +248,7 @@ fn recognition() -> ReadingContent {
 }
 
 fn refusal<T: std::fmt::Debug>(answer: Result<Response<T>, Status>) -> Refused {
-    Refused::of(&answer.expect_err("it is refused"))
+    Refused::of(&answer.expect_err("the request should be refused"))
 }
 
 async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequest) {
@@ -263,7 +263,7 @@ async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequ
         "ABCDEFGHIJKLMNOPQR",
         "MSKU\u{7}1234565",
         "MÜSKU123",
-        // The first letter is a Cyrillic one.
+        // The first letter is Cyrillic.
         "\u{41c}SKU1234565",
         "MSKU_1234565",
     ]
@@ -296,7 +296,7 @@ async fn announcements_that_cannot_be(cluster: &Cluster, good: &pb::AnnounceRequ
         altered(&|request| request.announcement.as_mut().unwrap().terminal = "T 1".to_owned()),
         invalid("announcement.terminal"),
     ));
-    // The same request id for another container, on every node.
+    // Every node refuses a request ID that is reused for another container.
     let mut reused = good.clone();
     reused.announcement.as_mut().unwrap().equipment_id = "CSQU3054383".to_owned();
     for _ in cluster.ids() {
@@ -455,13 +455,13 @@ async fn attachments_that_cannot_be(cluster: &Cluster) {
     let channel = || cluster.nodes[&1].channel.clone();
     let refused = async |lane, name: &str| {
         let answer = Attached::try_attach(channel(), lane, name, 1).await;
-        Refused::of(&answer.err().expect("it is refused"))
+        Refused::of(&answer.err().expect("the device should be refused"))
     };
     let wanted = Refused::new(Code::NotFound, "UNKNOWN_LANE", "hello.lane");
     assert_eq!(refused(99, "lane-1-ocr").await, wanted);
     let wanted = Refused::new(Code::InvalidArgument, "INVALID_ARGUMENT", "hello.device");
     assert_eq!(refused(1, "stranger").await, wanted);
-    // Something else than hello comes first.
+    // The first message must be `hello`.
     let pong = pb::DeviceMessage {
         message: Some(pb::device_message::Message::Pong(pb::Pong { nonce: 1 })),
     };
@@ -502,7 +502,7 @@ async fn a_message_beyond_the_limit(cluster: &Cluster) {
         "{status:?}"
     );
     assert!(status.message().contains("4194304"), "the limit is named: {status:?}");
-    // A text beyond its own limit, in a message within the limit.
+    // A field can exceed its own limit even if the message is small enough.
     let mut request = announce("req-long", "CSQU3054383", QUIET);
     request.announcement.as_mut().unwrap().manifest.as_mut().unwrap().goods[0].description = "x".repeat(513);
     let answer = cluster.inspections(2).announce(deadline(request, CALL)).await;
@@ -525,7 +525,7 @@ async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_cer
             Code::Unavailable,
         ];
         assert!(codes.contains(&status.code()), "{status:?}");
-        // Unknown, or refused because it waited too long: either way the same request may be sent again.
+        // The outcome is unknown, or the request expired before it was submitted. Both are safe to retry.
         let answer = WriteAnswer::from_status(&status);
         assert!(answer.again_after().is_some(), "{status:?}");
     }
@@ -533,7 +533,7 @@ async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_cer
     assert_eq!(
         cluster.announce(&request).await,
         first,
-        "asked again, the answer is certain, and stays"
+        "retries return the same response"
     );
     let read = pb::GetHeadRequest {
         consistency: pb::Consistency::Quorum.into(),
@@ -543,7 +543,7 @@ async fn a_deadline_that_has_passed_leaves_the_outcome_open_and_the_next_try_cer
         .get_head(deadline(read, Duration::from_nanos(1)))
         .await
     {
-        // Out of time, said by whoever noticed first; the node itself says what it was waiting for.
+        // Either side may detect the timeout first. If the node does, it reports that it was waiting for a quorum.
         let told = status.code() == Code::Unavailable && status.message().starts_with("NO_QUORUM");
         assert!(
             told || matches!(status.code(), Code::DeadlineExceeded | Code::Cancelled),

@@ -1,4 +1,4 @@
-//! A cluster with certificates, whose nodes are processes and which is founded by commands.
+//! Test fixture: a cluster of node processes with mTLS, bootstrapped through the CLI.
 
 use std::time::Duration;
 
@@ -10,18 +10,19 @@ use crate::support::{Finished, Timeouts, eventually, free_port, portcullis, prog
 
 pub(crate) const RUN: Duration = Duration::from_secs(40);
 
-/// Three nodes with certificates, each a process.
+/// A seaport's three-node cluster with mTLS. Each node is a separate process.
 pub(crate) struct Port {
     folder: TempDir,
     timeouts: Timeouts,
-    /// What stands in each node's file beside the usual.
+    /// Additional TOML appended to each node's configuration file.
     pub(crate) more: String,
     pub(crate) addresses: Vec<String>,
     pub(crate) nodes: Vec<Child>,
 }
 
 impl Port {
-    /// Certificates for three nodes, ana, ben and a terminal's system. The nodes will have [`Timeouts::Long`].
+    /// Creates a CA and certificates for three nodes, the users ana and ben, and a terminal system. The nodes will use
+    /// [`Timeouts::Long`].
     pub(crate) async fn prepare() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let addresses = (0..3).map(|_| free_port().unwrap().to_string()).collect();
@@ -48,14 +49,14 @@ impl Port {
         port
     }
 
-    /// The same with [`Timeouts::Short`].
+    /// Like `prepare`, but with [`Timeouts::Short`].
     pub(crate) async fn prepare_with_short_timeouts() -> Self {
         let mut port = Self::prepare().await;
         port.timeouts = Timeouts::Short;
         port
     }
 
-    /// Starts the nodes, with their certificates or, as before there were any, without.
+    /// Starts the nodes, with or without TLS.
     pub(crate) fn start(&mut self, certificates: bool) {
         self.nodes = (1..=3).map(|node| self.node(node, certificates)).collect();
     }
@@ -93,7 +94,7 @@ impl Port {
             .map(|(node, address): (u64, _)| format!("{node}={address}"));
         let members = members.collect::<Vec<_>>().join(",");
         let init = ["cluster", "init", "--members", &members, "--endpoint", &endpoints];
-        eventually("the cluster is founded", async || {
+        eventually("the cluster is bootstrapped", async || {
             let founded = run(&[&init, identity].concat()).await;
             if founded.code == Some(0) {
                 Ok(())
@@ -116,17 +117,17 @@ impl Port {
         .await;
     }
 
-    /// A cluster with certificates, founded by ana.
+    /// Starts and bootstraps a cluster with ana as its administrator.
     pub(crate) async fn found() -> Self {
         Self::found_with("").await
     }
 
-    /// The same with [`Timeouts::Short`].
+    /// Like `launch`, but with [`Timeouts::Short`].
     pub(crate) async fn found_with_short_timeouts() -> Self {
         Self::prepare_with_short_timeouts().await.bootstrap().await
     }
 
-    /// Like [`Port::found`], with more in each node's file.
+    /// Like [`Port::launch`], but appends `extra_config` to each node's configuration.
     pub(crate) async fn found_with(more: &str) -> Self {
         let mut port = Self::prepare().await;
         port.more = more.to_owned();
@@ -162,7 +163,7 @@ impl Port {
         self.folder.path().join(name).to_str().unwrap().to_owned()
     }
 
-    /// Runs a command under the certificate of this name.
+    /// Runs a command with the certificate in `{name}.pem`.
     pub(crate) async fn by(&self, who: &str, words: &[&str]) -> Finished {
         let identity = self.path(&format!("{who}.pem"));
         let endpoints = self.addresses.join(",");

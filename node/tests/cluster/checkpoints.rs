@@ -1,5 +1,5 @@
-//! Signed checkpoints as an auditor uses them: through growth, key rotation and a restore, judged by Go's `sumdb` packages and
-//! cosigned by somebody else's witness.
+//! Tests signed checkpoints from an auditor's point of view, across log growth, key rotation and a restore.
+//! Cross-checks them with Go's `sumdb` packages and a third-party witness.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -23,7 +23,7 @@ const MANUAL: &str = concat!(
 );
 const GO_PATH: &str = "/usr/share/gocode";
 
-/// An auditor's directory, and the node that they ask.
+/// An auditor's working directory and the endpoint that their commands use.
 struct Desk {
     directory: TempDir,
     endpoint: String,
@@ -58,7 +58,7 @@ impl Desk {
         finished
     }
 
-    /// The same for a line that the manual has.
+    /// Like `run_ok`, but also asserts that the command appears in the manual.
     async fn documented(&self, line: &str) -> Finished {
         assert!(
             MANUAL.contains(&format!("portcullis {line}")),
@@ -105,7 +105,7 @@ async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_a
     desk.documented("log tiles --to tiles").await;
     let monday = desk.ok("log verify monday.checkpoint --key port.vkey").await.json();
 
-    // Past the first bundle file, and from another node.
+    // Grow the log past its first bundle file, and switch to another node.
     grow(&cluster, 150..2200).await;
     eventually("every container is profiled", async || {
         let size = desk.ok("log head").await.json()["size"].as_u64().unwrap();
@@ -167,7 +167,7 @@ async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_a
     desk.documented("log verify entry-42.tlog-proof --key port.vkey --key-chain port.chain")
         .await;
 
-    // The other nodes have the secret, and sign without the one that made it.
+    // The new signing key is replicated, so the other nodes can sign after the node that generated it stops.
     cluster.head().await;
     cluster.node(3).stop().await;
     let data = cluster.node(3).data();
@@ -331,7 +331,7 @@ async fn an_outside_witness_cosigns_and_raises_an_alarm_when_it_refuses_or_stall
     let by = async |who: &str, words: &[&str]| port.by(who, &[words, &["--timeout", "30s"]].concat()).await;
     let ben = async |words: &[&str]| by("person-ben", words).await;
     let alarm = async |why: Option<&str>| {
-        eventually("the alarm says how the witness is", async || {
+        eventually("the alarm reflects the state of the witness", async || {
             let alarms = ben(&["alarm", "ls"]).await.json();
             let mut all = alarms["alarms"].as_array().unwrap().iter();
             let open = all.find(|one| one["name"] == "witness:audit.example/w" && one["returned_at_ms"].is_null());

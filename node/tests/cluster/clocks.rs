@@ -1,4 +1,4 @@
-//! Clocks of machines that are an hour off, while leaders come and go: no entry of the log is stamped by one.
+//! Tests that a clock skewed by an hour never timestamps a log entry, across leader changes and restarts.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,10 +21,10 @@ use tokio_util::sync::CancellationToken;
 use crate::support::{Timeouts, announce, eventually, free_port};
 
 const HOUR_MS: i64 = 3_600_000;
-/// A little more than `docs/running.md` states.
+/// Slightly more than the bound documented in `docs/running.md`.
 const OFF_MS: u64 = 2_500;
 
-/// A node in this process, whose clock can be set.
+/// An in-process node with an adjustable clock.
 struct Machine {
     config: NodeConfig,
     ahead_ms: Arc<AtomicI64>,
@@ -54,7 +54,7 @@ impl Machine {
         }
     }
 
-    /// Stops it in order and starts it again.
+    /// Stops the node gracefully, awaits `while_stopped`, and starts the node again.
     async fn restart(self, while_away: impl Future<Output = ()>) -> Self {
         self.stop.cancel();
         self.runs.await.unwrap().unwrap();
@@ -115,7 +115,7 @@ async fn no_entry_is_stamped_by_a_clock_that_is_an_hour_off_whoever_leads_and_wh
         let (from, to) = (before - OFF_MS, unix_ms() + OFF_MS);
         assert!(
             (from..=to).contains(&leaf.at.0),
-            "entry {entry} says {}, not {from} to {to}",
+            "entry {entry} has timestamp {}, expected {from} to {to}",
             leaf.at.0
         );
     };
@@ -125,14 +125,15 @@ async fn no_entry_is_stamped_by_a_clock_that_is_an_hour_off_whoever_leads_and_wh
             let clock = Arc::clone(&machines[at].ahead_ms);
             clock.store(off, Ordering::Relaxed);
             write(next()).await;
-            // Asked to lead, it gives the lead away again; whether that was taken in does not matter.
+            // If the skewed node becomes leader, it hands leadership on. The test does not depend on the transfer
+            // succeeding.
             let lead = pb::TransferLeaderRequest {
                 context: next().context,
                 node: Some(at as u64 + 1),
             };
             let _ = nodes.ask(&lead).await;
             write(next()).await;
-            // Another one is away, and of the two that are left one has the wrong clock.
+            // Stop another node, so that one of the two remaining nodes has the skewed clock.
             let other = machines.remove((at + 1) % 3);
             let other = other.restart(write(next())).await;
             machines.insert((at + 1) % 3, other);

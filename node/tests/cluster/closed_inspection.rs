@@ -1,4 +1,5 @@
-//! A container has left: what became of it is found and shown as before, also after a restart and without the index.
+//! Tests that an inspection remains readable after its container departs, including after a restart and after losing
+//! the index.
 
 use std::time::Duration;
 
@@ -38,19 +39,19 @@ async fn a_departed_inspection_is_shown_with_its_timeline_after_restart_and_with
     as_it_was.adjudications.clone_from(&case.adjudications);
     assert_ne!(case.headline, as_it_was.headline, "the headline states the new status");
     as_it_was.headline.clone_from(&case.headline);
-    assert_eq!(case, as_it_was, "manifest, evidence, conclusion and explanation stay");
+    assert_eq!(case, as_it_was, "manifest, evidence, conclusion and explanation are unchanged");
     let story: Vec<&str> = by_number.timeline.iter().map(|event| event.kind.as_str()).collect();
     assert_eq!((story[0], story[story.len() - 1]), ("announced", "departed"));
     assert_eq!(
         by_number.timeline[..before.timeline.len()],
         before.timeline,
-        "what had happened stays as it was"
+        "earlier events are unchanged"
     );
     let by_container = shown(&cluster, Target::EquipmentId(visit.equipment.to_string())).await;
     assert_eq!(by_container.inspection, by_number.inspection);
     assert_eq!(by_container.timeline, by_number.timeline);
 
-    assert_eq!(listed(&cluster, &[]).await, [0; 0], "it is not open");
+    assert_eq!(listed(&cluster, &[]).await, [0; 0], "no inspection is open");
     assert_eq!(listed(&cluster, &[pb::Stage::Departed]).await, [no]);
     let of = async |equipment_id: &str| {
         let request = pb::ListInspectionsRequest {
@@ -94,7 +95,7 @@ async fn a_departed_inspection_is_shown_with_its_timeline_after_restart_and_with
         assert_eq!(
             repeated.encode_to_vec(),
             answer.encode_to_vec(),
-            "the first answer, byte for byte"
+            "a retry returns the original response, byte for byte"
         );
     }
     let adjudicate = pb::AdjudicateRequest {
@@ -122,7 +123,7 @@ fn get(target: Target) -> tonic::Request<pb::GetInspectionRequest> {
     deadline(request, CALL)
 }
 
-/// The inspection, once the node can answer: after a start its index may be behind for a moment, and it says so.
+/// Fetches an inspection. Retries on `Unavailable`, which a node returns while its index catches up after a start.
 async fn shown(cluster: &Cluster, target: Target) -> pb::GetInspectionResponse {
     eventually("the inspection is shown", async || {
         match cluster.inspections(1).get_inspection(get(target.clone())).await {
@@ -156,7 +157,7 @@ async fn listed(cluster: &Cluster, stages: &[pb::Stage]) -> Vec<u64> {
     }
 }
 
-/// The first events of a container from the beginning of the log on.
+/// Returns a container's first `count` events, watching from the start of the log.
 async fn watched(cluster: &Cluster, visit: &Visit, count: usize) -> Vec<pb::Event> {
     let request = pb::WatchRequest {
         from_entry: Some(0),
@@ -169,8 +170,8 @@ async fn watched(cluster: &Cluster, visit: &Visit, count: usize) -> Vec<pb::Even
     while events.len() < count {
         let next = tokio::time::timeout(CALL, stream.message())
             .await
-            .expect("an event comes");
-        if let Some(Item::Event(event)) = next.unwrap().expect("the stream goes on").item {
+            .expect("timed out waiting for an event");
+        if let Some(Item::Event(event)) = next.unwrap().expect("the stream should stay open").item {
             events.push(event);
         }
     }

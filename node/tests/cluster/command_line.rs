@@ -1,4 +1,4 @@
-//! What a newcomer would type, against one node.
+//! Tests the commands that a new user is likely to try, against a single node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ const CONTAINER: &str = "MSKU1234565";
 async fn shortcuts_ages_and_output_formats_work() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let number = cluster.announce(&announce("first", CONTAINER, "T9")).await.inspection;
-    // The announcement is then three days old by the port's clock, and new by the machine's.
+    // Advance the port's clock, so that the announcement is three days old in port time but recent in wall-clock time.
     cluster.node(1).stop().await;
     cluster.node(1).move_clock(3);
     cluster.node(1).start();
@@ -91,7 +91,7 @@ async fn guessed_commands_do_what_they_say() {
     }
 
     run("announce --equipment BOX --goods =1+1,\"bananas\"").await.good();
-    eventually("a word of the goods finds the container", async || {
+    eventually("a search by goods finds the container", async || {
         let found = run("search bananas").await;
         found
             .stdout

@@ -1,4 +1,4 @@
-//! Certificates and revocation lists as OpenSSL makes them for a company's own CA.
+//! Tests certificates and revocation lists from a company's own CA, generated with OpenSSL.
 
 use std::process::Stdio;
 
@@ -77,7 +77,7 @@ impl Company {
         self.folder.path().join(name).to_str().unwrap().to_owned()
     }
 
-    /// Writes the node's configuration with more keys of `[tls]`, each with the name of its file.
+    /// Writes the node's configuration. `files` lists additional `[tls]` keys and their file names.
     fn configure(&self, files: &[(&str, &str)]) {
         let files: String = files
             .iter()
@@ -91,7 +91,7 @@ impl Company {
         std::fs::write(self.path("node.toml"), text).unwrap();
     }
 
-    /// What `doctor` says of the certificate.
+    /// Runs `doctor` and returns its finding about the certificate.
     async fn doctor(&self) -> String {
         let told = program()
             .args(["doctor", "--config", &self.path("node.toml"), "-o", "json"])
@@ -201,7 +201,7 @@ async fn the_documented_rules_work_for_doctor_and_the_command_line_and_another_t
     })
     .await;
 
-    // A useless certificate does not replace a good one.
+    // The node keeps its current certificate if the new one is unusable.
     company.issue("node", "root", NODE, "serverAuth").await;
     company.logs("lacks clientAuth").await;
     run(&unaided).await.good();
@@ -253,7 +253,7 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
         .await;
     company.sh("cat root.crt >> ben.pem; : > index; printf '[ca]\\ndefault_ca=c\\n[c]\\ndatabase=index\\ndefault_md=sha256\\n' > ca.cnf").await;
     let ca = |name: &str| format!("openssl ca -config ca.cnf -keyfile {name}.key -cert {name}.crt");
-    // Of version 1, and past their time.
+    // Version 1 CRLs that are past their `nextUpdate`.
     let stale = "-gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200201000000Z";
     company
         .sh(&format!(
@@ -267,7 +267,7 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
     let _node = company.start().await;
     refused(&company.by("ben", &["access", "ls"]).await, "NOT_PERMITTED");
 
-    // In DER, of version 2, and above 1 MiB.
+    // A DER-encoded version 2 CRL larger than 1 MiB.
     let many: String = (0..40_000_u64)
         .map(|number| {
             format!(

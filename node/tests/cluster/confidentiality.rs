@@ -1,4 +1,5 @@
-//! A case without a conclusion, as an officer and a terminal system see it on the command line and in the web console.
+//! Tests which details of an unscanned case are visible to an officer and to a terminal system, in the CLI and the web
+//! console.
 
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
@@ -72,7 +73,7 @@ async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_chann
         );
     }
 
-    // The terminal's stream has no gap where the key of the draw was published.
+    // The terminal's stream has no gaps: the event with the random sampling key appears as `withheld`.
     let events = port.by(TERMINAL, &["events", "tail", "--no-follow"]).await.stdout;
     let events: Vec<Value> = events.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!((0..).zip(&events).all(|(entry, event)| event["entry"] == entry));

@@ -1,4 +1,5 @@
-//! The web console in a real browser: a whole shift, in the plain demo and with TLS. `support/console.py` has the steps.
+//! Tests the web console in a real browser by working through an officer's shift in the demo, with and without TLS. The
+//! steps are in `support/console.py`.
 
 use std::ffi::OsString;
 use std::process::Stdio;
@@ -13,7 +14,7 @@ use crate::monitoring::kill;
 use crate::python_client::interpreter;
 use crate::support::{DEADLINE, Demo, Finished, eventually, portcullis, test_data};
 
-/// The smallest demo that has its prepared cases and its tip-off.
+/// Arguments for the smallest demo that includes the showcase cases and the tip-off.
 const SMALL: [&str; 4] = ["--lanes", "3", "--containers", "20"];
 
 /// Python with Playwright, and Chromium.
@@ -22,7 +23,7 @@ struct Tools {
     browser: String,
 }
 
-/// The running script.
+/// A running browser script, synchronised with the test through its standard input and output.
 struct Shift {
     script: Child,
     said: Lines<BufReader<ChildStdout>>,
@@ -71,9 +72,9 @@ impl Tools {
 
 impl Shift {
     async fn reaches(&mut self, step: &str) {
-        // Each step of the script has a deadline of its own, and says what it has missed.
+        // This timeout is a backstop. Each step of the script has its own deadline and reports what it was waiting for.
         let line = tokio::time::timeout(Duration::from_secs(600), self.said.next_line()).await;
-        assert_eq!(line.expect("the browser goes on").unwrap().as_deref(), Some(step));
+        assert_eq!(line.expect("the browser script timed out").unwrap().as_deref(), Some(step));
     }
 
     async fn tell(&mut self, line: &str) {
@@ -106,7 +107,7 @@ async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
 async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_the_leader_is_killed() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
-    // Long timeouts despite the failover: the whole shift before it must see no election.
+    // Use long timeouts even though they slow the failover, because no election may happen earlier in the shift.
     let demo = Demo::start(dir.path(), &[&SMALL[..], &["--tls"]].concat()).await;
     let link = async |who: &str| {
         let line = demo.line(&format!(" {who}: ")).await;
@@ -118,7 +119,7 @@ async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_t
     let mut shift = tools.start("console.py", &demo, &[&first, &second, &analyst]).await;
     shift.reaches("first").await;
     downloads_are_logged_with_their_inspection(&demo).await;
-    let (leader, term) = eventually("all nodes are well", async || {
+    let (leader, term) = eventually("all nodes are healthy", async || {
         let status = cluster_status(&demo, 1).await;
         let leader = (status.code == Some(0)).then(|| leader_and_term(&status));
         leader.flatten().ok_or(format!("{status:?}"))
@@ -149,7 +150,7 @@ async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() 
     let demo = Demo::start(dir.path(), &[&SMALL[..], &with_history].concat()).await;
     let desk = tools.start("console_desk.py", &demo, &[&demo.endpoints[0]]).await;
     desk.ends().await;
-    // The history names no reading and no personal record that the node lacks.
+    // The node must have every reading and personal record that the simulated history refers to.
     let wait = ["cluster", "wait", "--timeout", "60s", "--endpoint", &demo.endpoints[0]];
     portcullis(&wait, DEADLINE).await.good();
     demo.interrupt().await;
@@ -233,7 +234,8 @@ fn leader_and_term(status: &Finished) -> Option<(u64, u64)> {
     Some((leader, node["term"].as_u64()?))
 }
 
-/// After the shift, an officer downloads the tip-off's readings, and an administrator finds that under the inspection.
+/// Downloads the tip-off container's readings as an officer, and asserts that the access log lists the downloads under
+/// that inspection.
 async fn downloads_are_logged_with_their_inspection(demo: &Demo) {
     let by = async |who: &str, arguments: &[&str]| {
         let identity = format!("{}/certificates/{who}.pem", demo.dir.display());

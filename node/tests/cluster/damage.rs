@@ -1,4 +1,5 @@
-//! Damaged and full stores: they show without a request, stop no hold, and confirm no erasure.
+//! Tests damaged and full stores: the node reports them proactively, still accepts holds, and does not confirm
+//! erasures.
 
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -39,9 +40,9 @@ async fn shows(cluster: &Cluster, line: &str, text: &str) {
     .await;
 }
 
-/// Waits until an alarm's cause stands or has ended, and returns its detail.
+/// Waits until the alarm is active (or has cleared, if `active` is false), and returns its detail.
 async fn alarm(cluster: &Cluster, name: &str, stands: bool) -> String {
-    eventually(&format!("{name} stands: {stands}"), async || {
+    eventually(&format!("{name} active: {stands}"), async || {
         let listed = cluster
             .alarms(1)
             .list_alarms(portcullis_proto::v1::ListAlarmsRequest::default())
@@ -84,7 +85,7 @@ fn declaration(cluster: &Cluster, container: &str, importer: &str) -> String {
     file(cluster, "declaration.xml", &text.replace("<ExportCountry>", &party))
 }
 
-/// Has the containers of one importer released on their documents.
+/// Announces `CONTAINERS` for one importer and waits until they are released on their documents.
 async fn release_all(cluster: &Cluster) {
     let policy = Policy {
         selection: Some(SelectionPolicy::with_budget(0)),
@@ -111,7 +112,7 @@ fn personal(cluster: &Cluster, node: u64) -> PathBuf {
     cluster.nodes[&node].data().join("personal")
 }
 
-/// Restarts a node after `change` has had its personal data directory.
+/// Stops a node, calls `change` with its personal data directory, and starts it again.
 async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.node(node).stop().await;
     change(&personal(cluster, node));
@@ -119,7 +120,7 @@ async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.ready().await;
 }
 
-/// Changes the database, at each offset of `marker` in it.
+/// Applies `change` to the database file at every occurrence of `marker`.
 fn corrupt(directory: &Path, marker: &[u8], change: impl Fn(&mut [u8], usize)) {
     assert!(Store::open(directory, KEY).unwrap().checkpoint().unwrap());
     let path = directory.join("records.sqlite");
@@ -154,7 +155,7 @@ async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until
         &["node-3", "pseudonym key", "move `personal`"],
     )
     .await;
-    // The command may miss the moment in which node 3 leads.
+    // Ignore the result: node 3 leads so briefly that the command may not observe it.
     at(&cluster, 1, "cluster transfer-leader 3 --timeout 10s").await;
     eventually("node 3 hands leadership on", async || {
         let said = cluster.nodes[&3].said();
@@ -212,7 +213,7 @@ async fn with_zeroed_pages_of_names_officers_still_refer_find_and_seize_but_eras
 async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_salvaged() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     release_all(&cluster).await;
-    // The visits have the container number, followed by a timestamp.
+    // A visit record contains the container number followed by a timestamp.
     let marker = [CONTAINERS[1].as_bytes(), &[1]].concat();
     restart(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
     let announce = format!(
@@ -263,7 +264,7 @@ async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
     shows(&cluster, "inspection ls --stage under_review", "TGHU0000008").await;
 }
 
-/// A small file system of its own.
+/// A small tmpfs mount, unmounted on drop.
 struct Volume(tempfile::TempDir);
 
 impl Volume {
@@ -285,7 +286,7 @@ impl Drop for Volume {
     }
 }
 
-/// The response of the console to a request line and a form.
+/// Sends a raw HTTP request with a form body to the console, and returns the response.
 fn console(cluster: &Cluster, request: &str, form: &str) -> String {
     let (address, length, mut response) = (cluster.nodes[&1].address, form.len(), String::new());
     let mut stream = std::net::TcpStream::connect(address).unwrap();
@@ -369,7 +370,7 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
 #[ignore = "slow: backup"]
 async fn damaged_logs_are_reported_indexes_are_rebuilt_and_open_inspections_are_shown_meanwhile() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
-    // Enough for a bundle.
+    // Write enough entries to fill a log bundle.
     let requests = Vec::from_iter((0..2200).map(|n| announce(&format!("r{n}"), &format!("MORE{n}"), "T9")));
     for some in requests.chunks(100) {
         futures::future::join_all(some.iter().map(|one| cluster.announce(one))).await;
@@ -382,7 +383,7 @@ async fn damaged_logs_are_reported_indexes_are_rebuilt_and_open_inspections_are_
             .ok_or_else(String::new)
     })
     .await;
-    // A backup takes a snapshot. Without one, the node would write the bundle again from its Raft log.
+    // The backup forces a snapshot. Without one, the node would rebuild the bundle from its Raft log.
     at(
         &cluster,
         1,

@@ -1,4 +1,4 @@
-//! `portcullis device check`, tried with drivers that are right and with one that is not.
+//! Tests `portcullis device check` with correct and faulty drivers.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -15,7 +15,7 @@ use tokio::time::timeout;
 use super::python_client::{Script, interpreter};
 use crate::support::{Attached, PROGRAM, device, free_port};
 
-/// The command, while it waits for a driver.
+/// A running `device check` process.
 struct Check {
     child: Child,
     address: String,
@@ -37,11 +37,11 @@ impl Check {
         }
     }
 
-    /// What it found, with its exit code.
+    /// Waits for the process to exit, and returns its JSON report and exit code.
     async fn end(self) -> (Value, Option<i32>) {
         let output = timeout(Duration::from_secs(60), self.child.wait_with_output())
             .await
-            .expect("the check ends")
+            .expect("the check timed out")
             .unwrap();
         let found = serde_json::from_slice(&output.stdout);
         let found = found.unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
@@ -75,7 +75,7 @@ async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
         ];
         let check = Check::start(&arguments);
         let mut camera = Attached::attach(&channel(&check.address), 1, "camera-1", 5).await;
-        // It reports no container: the check does that in its place.
+        // The driver does not report the container's arrival, so the check does.
         let (equipment, pass) = camera
             .expect("start", |message| match message {
                 ToDevice::Start {
@@ -141,7 +141,6 @@ fn lines(dir: &Path) -> String {
     std::fs::read_to_string(dir.join("phantom.txt")).unwrap()
 }
 
-/// Waits until the check takes drivers.
 async fn listens(address: &str) {
     crate::support::eventually("the check listens", async || {
         tokio::net::TcpStream::connect(address)

@@ -1,4 +1,4 @@
-//! Nodes, zones and whole sites that are lost for good, and what is left of the evidence.
+//! Tests that evidence survives or can be recovered after the permanent loss of nodes, zones and whole sites.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -41,7 +41,7 @@ async fn status_until(cluster: &Cluster, node: u64, what: &str, fits: impl Fn(&V
     .await
 }
 
-/// Fails unless a node gives every reading of these cases.
+/// Asserts that the node can serve every reading of these cases.
 async fn assert_readable(cluster: &Cluster, node: u64, cases: &[pb::Inspection]) {
     for case in cases {
         let to = tempfile::tempdir().unwrap();
@@ -82,7 +82,8 @@ async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_re
     for id in &holders[..2] {
         cluster.node(*id).kill().await;
     }
-    // On a busy machine a third node stands in, even after the write was acknowledged. Its copy goes, too.
+    // On a busy machine, a third node may store a fallback replica, even after the write was acknowledged. Delete such
+    // replicas too.
     let extras: Vec<u64> = (holders[2..].iter().chain(&others).copied())
         .filter(|id| has_readings(&cluster.nodes[id].data()))
         .collect();
@@ -110,12 +111,12 @@ async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_re
     }
 
     let count = cases[0].evidence.iter().filter(|one| one.readings.is_some()).count();
-    let status = status_until(&cluster, alive, "all are lost", |status| {
+    let status = status_until(&cluster, alive, "all readings are lost", |status| {
         status["readings"]["lost"] == count
     })
     .await;
     assert_eq!(status["health"], "degraded");
-    eventually("an alarm says so", async || {
+    eventually("an alarm reports the lost readings", async || {
         let alarms = at(&cluster, alive, &["alarm", "ls"]).await.stdout;
         alarms.contains(&format!("lost:{count}")).then_some(()).ok_or(alarms)
     })
@@ -126,14 +127,14 @@ async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_re
         .await
         .good();
     assert_eq!(imported["imported"], count);
-    status_until(&cluster, alive, "it is healthy again", |status| {
+    status_until(&cluster, alive, "the cluster is healthy again", |status| {
         status["health"] == "healthy"
     })
     .await;
     assert_readable(&cluster, alive, &cases).await;
 }
 
-/// Has a node's configuration name no cluster and no other node, like one of a new machine.
+/// Removes the cluster ID and the other peers from a node's configuration, as on a new machine.
 fn forget_cluster(config: &Path) {
     let read = portcullis_config::NodeConfig::load(Some(config), std::iter::empty(), &[]);
     let mut read = read.unwrap();
@@ -168,7 +169,7 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     .await;
     cluster.ready().await;
 
-    // A real S3 server where there is one.
+    // Use a real S3 server if one is available.
     let folder = tempfile::tempdir().unwrap();
     let s3 = match std::env::var_os("PORTCULLIS_TEST_S3") {
         Some(server) => Some(s3_server(Path::new(&server)).await),
@@ -210,11 +211,11 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
     let uploaded = |made: &Value| made["uploaded_bytes"].as_u64().unwrap();
     assert!(
         uploaded(&second) < uploaded(&first),
-        "only what is new: {first} {second}"
+        "the second backup is incremental: {first} {second}"
     );
     let (_, metrics) = get(&cluster.nodes[&1].address.to_string(), "/metrics").await.unwrap();
     assert!(metrics.contains("portcullis_backup_timestamp_seconds 1"), "{metrics}");
-    // One zone never has all copies, so no force is needed.
+    // No zone holds all replicas of a reading, so `--force` is not needed.
     at(&cluster, 1, &["cluster", "remove", "5"]).await.good();
     for _ in 0..11 {
         with_store(&backup).await;
@@ -263,7 +264,7 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
 async fn the_last_node_keeps_an_entry_that_it_did_not_know_to_be_committed() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (leader, survivor) = (cluster.leader().await, cluster.follower().await);
-    // So that every acknowledged entry is on the survivor.
+    // Kill the third node first, so that every acknowledged entry must be on the survivor.
     let third = 6 - leader - survivor;
     cluster.node(third).kill().await;
     let last = cluster.announce(&announce("last", "MSKU1234565", "T9")).await;

@@ -1,5 +1,5 @@
-//! Documents on a cluster with certificates: plans, manifests, cancellations, repetitions, permissions, erasure and a
-//! vessel's call.
+//! Tests document intake on a cluster with mTLS: stowage plans, manifests, cancellations, duplicates, permissions,
+//! erasure and vessel calls.
 
 use std::collections::BTreeSet;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -54,7 +54,7 @@ async fn send(port: &Port, content: &str, more: &[&str]) -> Finished {
     .await
 }
 
-/// The counts of a response that are not zero.
+/// Returns the non-zero counts of a response.
 fn counts(sent: &Finished) -> Value {
     let mut counts = sent.json()["counts"].as_object().unwrap().clone();
     counts.retain(|_, count| *count != 0);
@@ -75,14 +75,14 @@ async fn reaches(port: &Port, container: &str, stage: &str) {
     .await;
 }
 
-/// A manifest without masses, which no plan can contradict.
+/// Builds a manifest without masses, so that it cannot contradict a stowage plan.
 fn cargo(number: &str, transport: &str, container: &str, discharge: &str) -> String {
     let body =
         format!("{transport}EQD+CN+{container}++++5'CNI+1'LOC+11+{discharge}'GID+1'FTX+AAA+++TEA'SGP+{container}'");
     interchange("CUSCAR", &format!("85+{number}"), 9, &body)
 }
 
-/// Releases on documents whatever has goods.
+/// Activates a policy that releases every container with declared goods on its documents.
 async fn activate_selection(port: &Port) {
     let policy = Policy {
         name: "selective".to_owned(),
@@ -96,7 +96,8 @@ async fn activate_selection(port: &Port) {
         .good();
 }
 
-/// Sends a plan, then the manifest of its last laden container without dangerous goods or unread text, which it returns.
+/// Asserts that a stowage plan alone releases no laden container. Sends the plan, then a manifest for its last laden
+/// container without dangerous goods or unparsed text. Returns that container, the only laden one released.
 async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
     let read = portcullis_edifact::read(plan.as_bytes(), &ReadOptions::default(), || [0; 16]).unwrap();
     let sent = eventually("the plan is applied", async || {
@@ -135,7 +136,7 @@ async fn only_the_manifest_releases(port: &Port, plan: &str) -> String {
     declared
 }
 
-/// Whether the EDI gateway's first status of each container is a release.
+/// Runs the EDI gateway once, and returns for each container whether the gateway reported a release.
 async fn told_released<const N: usize>(port: &Port, containers: [&str; N]) -> [bool; N] {
     let partners = port.path("partners.toml");
     std::fs::write(&partners, include_str!("../../../docs/samples/partners.toml")).unwrap();

@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep};
 use super::STEP_TIMEOUT;
 
 const WRITERS: usize = 4;
-/// Between two containers of one writer.
+/// Each writer's delay between containers.
 const PAUSE: Duration = Duration::from_millis(80);
 const HOLD_EVERY: u32 = 5;
 const CONSIGNEE: &str = "Yarrowden Wholesale BV";
@@ -37,7 +37,7 @@ pub(super) struct Write {
 pub(super) struct Client {
     nodes: Nodes,
     pub(super) writes: RefCell<Vec<Write>>,
-    /// Containers for which it has requested a hold, whatever the outcome.
+    /// Containers for which a hold was requested, whether or not the request succeeded.
     pub(super) holds: RefCell<BTreeSet<String>>,
 }
 
@@ -83,7 +83,8 @@ impl Client {
         Ok(self.ask(&request).await?.entries)
     }
 
-    /// Activates a policy that releases on documents, so that only holds, analysts and the freeze stop a container.
+    /// Activates a policy that releases containers on their documents, so that only holds, image verdicts and the
+    /// post-recovery release freeze can stop one.
     pub(super) async fn activate_policy(&self, with_scans: bool) -> anyhow::Result<()> {
         let mut policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
@@ -169,7 +170,7 @@ impl Client {
         Ok(response.inspection.unwrap_or_default())
     }
 
-    /// Whether the name that was announced can be read back.
+    /// Returns whether the announced consignee name can be read back.
     pub(super) async fn has_consignee(&self, container: &str) -> anyhow::Result<bool> {
         let request = v1::GetPartiesRequest {
             inspection: self.inspection(container).await?.number,

@@ -1,4 +1,4 @@
-//! The site-loss drill: loses the main site under load, promotes the standby, and lets the old site return.
+//! The site-loss drill: kills the main site under load, promotes the standby, and then restarts the old site.
 
 mod load;
 mod scans;
@@ -36,7 +36,7 @@ pub(crate) struct Options {
     pub(crate) delay: Duration,
     pub(crate) bandwidth: Option<f64>,
     pub(crate) containers: usize,
-    /// One node and its backup take the place of three nodes and a standby.
+    /// Use one node and its backup instead of three nodes and a standby.
     pub(crate) single_machine: bool,
 }
 
@@ -44,24 +44,24 @@ pub(crate) struct Options {
 pub(crate) struct Report {
     pub(crate) link_delay_ms: u64,
     pub(crate) link_bandwidth_mbit: Option<f64>,
-    /// The traffic until the link failed. It includes the standby's own requests only with a bandwidth limit.
+    /// Bytes sent before the link failed. Requests made by the standby are counted only if bandwidth is limited.
     pub(crate) link_bytes_to_standby: u64,
     pub(crate) link_bytes_to_main: u64,
     /// The age of the oldest lost write when the link failed.
     pub(crate) recovery_point_ms: u64,
-    /// From the death of the main site to the first write that the promoted standby acknowledged.
+    /// Time from killing the main site to the first write acknowledged by the promoted standby.
     pub(crate) recovery_time_ms: u64,
-    /// Acknowledged before the link failed, and how many of those the standby lacked.
+    /// Writes acknowledged before the link failed, of which `writes_lost` did not reach the standby.
     pub(crate) writes: usize,
     pub(crate) writes_lost: usize,
-    /// Lost on purpose, to test the freeze.
+    /// These writes are lost deliberately, to test the release freeze that follows a promotion.
     pub(crate) writes_after_link_failure: usize,
-    /// Lost holds that had reached the terminal, and those that had not.
+    /// Lost holds that had reached the terminal. An officer reports the other lost holds.
     pub(crate) holds_reported_by_gateway: usize,
     pub(crate) holds_reported_by_officer: usize,
     pub(crate) containers_stopped: usize,
     pub(crate) containers_released: usize,
-    /// Released to the terminal despite a hold or the freeze.
+    /// Containers released to the terminal despite a hold or the release freeze.
     pub(crate) released_wrongly: Vec<String>,
     pub(crate) scans: Option<ScanReport>,
 }
@@ -77,7 +77,6 @@ impl Report {
 struct Drill {
     sites: Sites,
     terminal: Terminal,
-    /// The clients of the main site and of the standby.
     old: Client,
     new: Client,
     numbers: Numbers,
@@ -137,7 +136,8 @@ pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) ->
 }
 
 impl Drill {
-    /// The link fails first, so that the terminal gets holds that the standby never sees. Returns when it failed.
+    /// Cuts the link and then kills the main site, so that the terminal receives holds that never reach the standby.
+    /// Returns the time at which the link was cut.
     async fn lose_main_site(&mut self, containers: usize) -> anyhow::Result<Instant> {
         let Self {
             sites,
@@ -211,7 +211,7 @@ impl Drill {
         until("the gateway reports to the frozen cluster", async || {
             let recovery = new.ask(&v1::GetRecoveryRequest::default()).await?;
             ensure!(recovery.frozen, "the cluster is not frozen");
-            ensure!(!recovery.reporters.is_empty(), "nobody has reported");
+            ensure!(!recovery.reporters.is_empty(), "no gateway has reported");
             Ok(())
         })
         .await?;
@@ -229,7 +229,7 @@ impl Drill {
         report.holds_reported_by_officer = unreported.len();
         terminal.stopped.extend(containers(old, |write| write.is_hold));
 
-        // Statuses arrive in order: once this hold is there, a release of the screened container would be too.
+        // Statuses arrive in order, so once the terminal has this hold, it would also have any release of `ordinary`.
         screened(new, &ordinary).await?;
         new.announce(&held).await?;
         new.hold(&held).await?;
@@ -251,7 +251,8 @@ impl Drill {
         terminal.expect(&[&ordinary], RELEASED).await
     }
 
-    /// Without the link, the old site forms a quorum and releases a container that the new cluster holds. With it, it has to stop.
+    /// Tests fencing. While the link is down, the restarted old site forms a quorum and releases a container that the
+    /// new cluster holds. Once the link is up, the old site must shut down.
     async fn bring_back_old_site(&mut self) -> anyhow::Result<()> {
         let Self {
             sites,
@@ -273,7 +274,7 @@ impl Drill {
             stage == v1::Stage::Released,
             "the old site did not release {disputed}, so fencing is untested"
         );
-        // A gateway that starts tries the old site first.
+        // Restart the gateway, which makes it try the old site first.
         sites.gateway.kill().await?;
         sites.gateway.start()?;
         new.announce(&later).await?;
@@ -322,7 +323,7 @@ impl Drill {
     }
 }
 
-/// The numbers of the recovery's open entries with such a check.
+/// Returns the numbers of the open recovery entries whose check satisfies `predicate`.
 async fn open_entries(client: &Client, wanted: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
     let mut entries = client.recovery_entries().await?;
     entries.retain(|entry| entry.state() == State::Open && wanted(entry.check()));

@@ -1,4 +1,5 @@
-//! The drill's scanned containers: each loses something else, and has to end with the right decision and its image.
+//! The scanned containers of the site-loss drill. Each covers a different kind of data loss, and must end with the
+//! correct decision and, if a copy survives, its image.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,22 +20,22 @@ const ANALYSTS: [&str; 2] = ["person-image-analyst-1", "person-image-analyst-2"]
 const GATEWAY_CONFIG: &str = "state_dir = 'scanner-state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
 const EXTENSIONS: [&str; 5] = ["jpg", "jpeg", "png", "tif", "tiff"];
 
-/// What happens to a container. Every verdict of the main site is lost.
+/// The data-loss scenario of a container. In all cases, the main site's image verdicts are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Case {
-    /// Its image reaches the standby or backup, and is cleared.
+    /// The image reaches the standby or backup, and the verdict is `clear`.
     Ordinary,
-    /// Likewise, but the verdict is `suspicious`.
+    /// The image reaches the standby or backup, and the verdict is `suspicious`.
     Suspicious,
-    /// It is cleared and leaves, and its exit is lost.
+    /// The container is cleared and departs, but the record of its exit is lost.
     Departed,
     OnlyOnOldDisk,
     OnlyInFolder,
-    /// No copy of its image survives.
+    /// No copy of the image survives.
     Lost,
-    /// It is released on its documents, and its suspicious scan waits in the folder.
+    /// The container is released on its documents while its suspicious scan is still in the scanner's folder.
     Waiting,
-    /// Its scan is recorded too late for the standby or backup.
+    /// The scan is recorded too late to reach the standby or backup.
     Resubmitted,
 }
 
@@ -66,7 +67,7 @@ pub(crate) struct ScanReport {
 pub(crate) struct Images(Vec<(String, Vec<u8>)>);
 
 impl Images {
-    /// Picks images that are far apart by name, because neighbours may look like copies of each other.
+    /// Reads images spread evenly over the sorted file names, because adjacent files may be near-duplicates.
     pub(crate) fn read(dir: &Path) -> anyhow::Result<Self> {
         let mut files = Vec::new();
         for entry in fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))? {
@@ -133,7 +134,7 @@ impl Scans {
         sites.wait_for_standby().await
     }
 
-    /// The work that is lost with the main site: a scan, all verdicts and an exit.
+    /// Performs the work that will be lost with the main site: a scan, all verdicts and an exit.
     pub(super) async fn do_lost_work(&mut self, sites: &Sites, terminal: &mut Terminal) -> anyhow::Result<()> {
         let node = &sites.main[0];
         self.scan(&[Resubmitted]).await?;
@@ -150,7 +151,8 @@ impl Scans {
         Ok(())
     }
 
-    /// Checks that the freeze waits for the gateway, and that it lists the lost verdicts and the exit.
+    /// Checks that the release freeze cannot end before the scanner's gateway catches up, and that the recovery lists
+    /// the lost verdicts and the exit.
     pub(super) async fn reconcile(&mut self, sites: &Sites, new: &Client) -> anyhow::Result<()> {
         use recovery_entry::Check;
         let is_scanner = |check: Check| check == Check::Scanner;
@@ -184,7 +186,8 @@ impl Scans {
         self.gateway.kill().await
     }
 
-    /// After the freeze: restores the images and has them read again. The first analyst overlooks everything.
+    /// Restores the images after the freeze and reviews them again. The first analyst tries to clear every image,
+    /// including the suspicious ones.
     pub(super) async fn finish(
         &self,
         sites: &Sites,
@@ -211,7 +214,8 @@ impl Scans {
         Ok(report)
     }
 
-    /// Uses one source after the other, and compares every image with the scanner's file.
+    /// Restores images from the backup, the old disks and the scanner's folder in turn, then compares each with the
+    /// original file.
     async fn restore_images(&self, sites: &Sites) -> anyhow::Result<ScanReport> {
         let node = &sites.standby;
         sites.import_full_backup().await?;
@@ -240,7 +244,8 @@ impl Scans {
         Ok(report)
     }
 
-    /// Gives verdicts until these cases are read. Returns the containers for which `clear` was refused for lack of an image.
+    /// Submits verdicts until all given cases are reviewed. Returns the containers whose verdict was refused because
+    /// the image is lost.
     async fn read(
         &self,
         sites: &Sites,
@@ -278,7 +283,8 @@ impl Scans {
         Ok(refused)
     }
 
-    /// Waits until `scanner lost` lists exactly these cases. An image may also show a second, unknown container.
+    /// Waits until `scanner lost` lists exactly these cases. Ignores unknown containers, since an image may show a
+    /// second container.
     async fn expect_lost(&self, sites: &Sites, cases: &[Case]) -> anyhow::Result<Vec<String>> {
         let expected = self.containers(cases);
         until(&format!("only {expected:?} lack images"), async || {
@@ -317,7 +323,7 @@ impl Scans {
         terminal.expect(&containers, RELEASED).await
     }
 
-    /// Puts images into the folder, and waits until they are in the main site's reading room.
+    /// Writes images to the scanner's folder, and waits until the main site has queued them for review.
     async fn scan(&self, cases: &[Case]) -> anyhow::Result<()> {
         cases.iter().try_for_each(|case| self.write(*case))?;
         for container in self.containers(cases) {

@@ -1,4 +1,5 @@
-//! The drill's processes: three voters and a standby, or one machine and its replacement, and gateways, all with TLS.
+//! Manages the site-loss drill's nodes and gateways, all with TLS. The nodes are either three voters and a standby, or
+//! a single machine and its replacement.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -25,14 +26,14 @@ const BACKUP: &str = "cluster backup --data-dir node-1/data --to";
 
 pub(super) struct Sites {
     pub(super) main: Vec<Server>,
-    /// Or the machine that the backup is restored on.
+    /// The standby or, in single-machine mode, the node on which the backup is restored.
     pub(super) standby: Server,
-    /// It lists the main site first, then the standby.
+    /// The EDI gateway. Its endpoint list has the main site first, then the standby.
     pub(super) gateway: Server,
     pub(super) link: Link,
     dir: PathBuf,
     endpoints: String,
-    /// The cluster that the backup becomes, if there is no standby.
+    /// The ID of the cluster restored from the backup. Set only in single-machine mode.
     restored: Option<ClusterId>,
 }
 
@@ -61,7 +62,7 @@ impl Sites {
         }
         let mut nodes = Server::nodes(dir, ClusterId(rand::random()), &addresses, &[], |config| {
             certificates.configure(config);
-            // All nodes share one machine.
+            // Allow for scheduling delays, since all nodes share one machine.
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
@@ -127,7 +128,8 @@ impl Sites {
         Ok(())
     }
 
-    /// The standby or full backup will have the readings so far, and no later ones.
+    /// Snapshots the readings that will survive on the standby or in the full backup. Later readings will be missing
+    /// there.
     pub(super) async fn save_off_site_readings(&self) -> anyhow::Result<()> {
         if self.restored.is_some() {
             return self.back_up("full-backup").await;
@@ -136,7 +138,7 @@ impl Sites {
         self.save_readings(STANDBY).await
     }
 
-    /// The main site's disks will have the readings so far, and no later ones.
+    /// Snapshots the readings that will survive on the main site's disks. Later readings will be missing there.
     pub(super) async fn save_old_disks(&self) -> anyhow::Result<()> {
         for node in &self.main {
             self.save_readings(node.id).await?;
@@ -146,7 +148,7 @@ impl Sites {
 
     async fn save_readings(&self, node: u64) -> anyhow::Result<()> {
         let (live, saved) = self.reading_directories(node);
-        // The node may replace a file meanwhile.
+        // Retry, because the node may replace a file during the copy.
         until(&format!("the readings of node-{node} are copied"), async || {
             fs::create_dir_all(&saved)?;
             for entry in fs::read_dir(&live)? {
@@ -158,7 +160,7 @@ impl Sites {
         .await
     }
 
-    /// Where a node has its readings, and where the drill saves them.
+    /// Returns the node's live readings directory and the directory for the drill's copy.
     fn reading_directories(&self, node: u64) -> (PathBuf, PathBuf) {
         (
             self.dir.join(format!("node-{node}/data/blobs")),
@@ -194,7 +196,7 @@ impl Sites {
             return self.back_up("last-backup --without-readings").await;
         }
         self.link.set_up(false);
-        // On one machine, the nodes would find a way around the link.
+        // Pause the standby too, because nodes on the same machine could bypass the link.
         self.standby.pause();
         Ok(())
     }
@@ -226,7 +228,8 @@ impl Sites {
             .with_context(|| format!("`{command}` printed no log_size"))
     }
 
-    /// Runs a command against a node with somebody's certificate. Paths are relative to the drill's directory.
+    /// Runs a CLI command against `node` with the certificate of `principal`. Paths are relative to the drill's
+    /// directory.
     pub(super) async fn command(&self, node: &Server, who: &str, words: &str) -> anyhow::Result<Value> {
         let words = format!("{words} --endpoint {} --identity", node.address);
         Box::pin(portcullis(&self.dir, &words, &identity(&self.dir, who))).await
@@ -248,7 +251,8 @@ fn identity(dir: &Path, who: &str) -> PathBuf {
     dir.join(format!("certificates/{who}.pem"))
 }
 
-/// Runs this binary with `words`, the last of which takes `file`. Lost images degrade the cluster, so that is no failure.
+/// Runs this binary with `args` followed by `file`, and parses the JSON output. Accepts the degraded exit code, which
+/// lost images cause.
 async fn portcullis(dir: &Path, words: &str, file: &Path) -> anyhow::Result<Value> {
     let mut command = Command::new(std::env::current_exe()?);
     command.current_dir(dir).args(words.split(' ')).arg(file).args([

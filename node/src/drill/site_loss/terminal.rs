@@ -1,4 +1,4 @@
-//! The terminal's side of the EDI gateway: the holds and releases that it has received as CUSRES.
+//! A simulated terminal that tracks the holds and releases in the EDI gateway's CUSRES messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +9,7 @@ use portcullis_local::simulated_port::TERMINAL;
 
 use super::until;
 
-/// The default codes of the segment GIS.
+/// Default status codes of the GIS segment.
 pub(super) const RELEASED: &str = "4";
 pub(super) const DETAINED: &str = "7";
 
@@ -30,7 +30,7 @@ pub(super) struct Terminal {
     files_read: BTreeSet<PathBuf>,
     /// The last code of each container.
     codes: BTreeMap<String, String>,
-    /// Containers that must not be released from now on. The drill lifts no hold.
+    /// Containers that must not be released from now on, since the drill never lifts a hold.
     pub(super) stopped: BTreeSet<String>,
     /// Containers that may be detained for an analyst and then released, unless they are in `stopped`.
     pub(super) scanned: BTreeSet<String>,

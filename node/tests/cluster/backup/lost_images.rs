@@ -1,4 +1,5 @@
-//! A lost image is listed, cannot be cleared, and comes back from the scanner's folder or an old disk.
+//! Tests that a lost image is listed, cannot get a `clear` verdict, and can be restored from the scanner's folder or an
+//! old disk.
 
 use std::fs;
 use std::path::Path;
@@ -129,7 +130,7 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     assert!(uploaded.restored > 0 && uploaded.parts[0].known, "{uploaded:?}");
 
     Box::pin(lose_readings(&mut cluster, &third)).await;
-    // Without the original, the node refuses the readings that are derived from it.
+    // Remove the original image from the backup, so that the node refuses the readings derived from it.
     let store = third.with_file_name("store");
     fs::create_dir(&store).unwrap();
     let url = format!("file://{}", store.display());

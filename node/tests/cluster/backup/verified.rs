@@ -1,4 +1,4 @@
-//! A backup that reports success can be restored, whatever is damaged in the node or in the store.
+//! Tests that a backup that reports success can be restored, regardless of damage to the node or the backup store.
 
 mod destinations;
 
@@ -63,7 +63,8 @@ fn files_with_name(directory: &Path) -> Vec<PathBuf> {
     files(directory).into_iter().filter(has_name).collect()
 }
 
-/// The newest non-empty file of each kind. A kind is a top directory and a file name without numbers and digests.
+/// Returns the newest non-empty file of each kind. A file's kind is its top-level directory plus its name without
+/// numbers and digests.
 fn kinds(directory: &Path) -> BTreeMap<String, PathBuf> {
     let mut files = files(directory);
     files.retain(|file| file.metadata().unwrap().len() > 0);
@@ -113,7 +114,7 @@ impl Site {
         site
     }
 
-    /// With a personal record that has [`NAME`].
+    /// Starts a cluster with a personal record that contains [`PERSON_NAME`].
     async fn start(nodes: u64) -> Self {
         let site = Self::of(Cluster::start_with_short_timeouts(nodes, vec![full_lane()]).await);
         site.add_note().await;
@@ -126,7 +127,7 @@ impl Site {
         self.run("cluster wait").await.good();
     }
 
-    /// With readings, and a full bundle of the log.
+    /// Starts a single node with a personal record, readings and a full log bundle.
     async fn with_history() -> Self {
         let site = Self::of(Cluster::start(1, vec![full_lane()]).await);
         let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
@@ -145,7 +146,7 @@ impl Site {
         futures::future::join_all(requests.iter().map(|one| self.cluster.announce(one))).await;
     }
 
-    /// Without certificates, a node records no access itself.
+    /// Writes a fake access log, because a node without certificates records none.
     fn write_access_log(&self, node: u64, times: std::ops::Range<u64>) {
         let data = self.cluster.nodes[&node].data();
         std::fs::create_dir_all(data.join("looks")).unwrap();
@@ -164,7 +165,7 @@ impl Site {
         self.path("store").join(self.cluster.id.to_string())
     }
 
-    /// Expands `$DATA`, `$STORE` and `$WORK`.
+    /// Splits a command line into arguments, adds connection options, and expands `$DATA`, `$STORE` and `$WORK`.
     fn words(&self, line: &str) -> Vec<String> {
         let timeout = if line.contains("--timeout") {
             ""
@@ -295,7 +296,8 @@ async fn with_any_object_of_a_store_damaged_the_test_restore_fails_and_the_next_
         for fault in Fault::ALL {
             println!("{fault:?} {kind}");
             fault.inject(&kinds(&site.objects())[kind]);
-            // After a failed test the backup reads everything. It must find a bit flip without that.
+            // A failed test restore makes the next backup read every object. Skip it for bit flips, which the backup
+            // must detect unaided.
             if !matches!(fault, Fault::FlipBit) {
                 let tested = site.run(test).await;
                 assert_eq!(tested.code, Some(if kind == all[0] { 1 } else { 12 }), "{tested:?}");
@@ -367,7 +369,7 @@ async fn a_damaged_page_neither_prunes_the_good_backup_nor_blocks_a_restore() {
 #[ignore = "slow: backup"]
 async fn erased_data_leaves_a_store_with_its_last_backup_and_the_access_log_of_every_member_stays() {
     let site = Site::start(2).await;
-    // More than one page.
+    // Write enough access log entries to need pagination.
     site.write_access_log(2, 4..10_100);
     let first = site.back_up().await.good();
     std::fs::write(site.objects().join("personal/1/interrupted"), NAME).unwrap();
@@ -418,7 +420,7 @@ async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
             std::fs::remove_dir_all(site.data().join("backup-cache")).unwrap();
         }
     }
-    // Node 1 cannot replace what node 2 has uploaded, but that must not fail its tests for ever.
+    // Node 1 cannot repair an object that node 2 uploaded, but its test restores must not keep failing because of that.
     Fault::FlipBit.inject(&files(&site.objects().join("looks/2"))[0]);
     site.restore("$STORE").await;
     assert_eq!(site.restored_access_log(), access_log(1..4));
