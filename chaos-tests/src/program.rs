@@ -1,5 +1,5 @@
-//! Where the program under test is. Cargo tells tests of other packages nothing about it, so it is looked for beside this
-//! one, and built if it is missing or older than its sources.
+//! Locates the binaries under test. Cargo does not expose their paths to other packages, so they are looked up next to
+//! the current executable, and built if missing or older than their sources.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,35 +8,35 @@ use std::time::SystemTime;
 
 use anyhow::{Context, bail};
 
-/// What the `portcullis` program is made of.
+/// Source directories of the `portcullis` binary.
 const NODE: &[&str] = &["proto", "actors", "cluster-config", "node"];
-/// What the simulation is made of.
+/// Source directories of the `portcullis-sim` binary.
 const SIMULATION: &[&str] = &["proto", "actors", "cluster-config", "node", "chaos-tests"];
 
-/// The `portcullis` program of the same build as this one.
+/// Returns the path of the `portcullis` binary for the current build profile.
 ///
 /// # Errors
-/// If it is not there and cannot be built.
+/// Fails if the binary is missing or stale and cannot be built.
 pub fn program() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let found = FOUND.get_or_init(|| find("portcullis", NODE).map_err(|error| format!("{error:#}")));
     found.as_deref().map_err(|why| anyhow::anyhow!("{why}"))
 }
 
-/// The `portcullis-sim` program of the same build as this one.
+/// Returns the path of the `portcullis-sim` binary for the current build profile.
 ///
 /// # Errors
-/// If it is not there and cannot be built.
+/// Fails if the binary is missing or stale and cannot be built.
 pub fn simulator() -> anyhow::Result<&'static Path> {
     static FOUND: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let found = FOUND.get_or_init(|| find("portcullis-sim", SIMULATION).map_err(|error| format!("{error:#}")));
     found.as_deref().map_err(|why| anyhow::anyhow!("{why}"))
 }
 
-/// The `portcullis-sim` program with planted bugs. It is built into a directory of its own.
+/// Builds `portcullis-sim` with the `mutants` feature in a separate target directory, and returns its path.
 ///
 /// # Errors
-/// If it cannot be built.
+/// Fails if the build fails.
 pub fn mutants() -> anyhow::Result<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), PathBuf::from);
@@ -55,10 +55,10 @@ pub fn mutants() -> anyhow::Result<PathBuf> {
 }
 
 fn find(name: &str, sources: &[&str]) -> anyhow::Result<PathBuf> {
-    let this = std::env::current_exe().context("finding this program")?;
-    let mut folder = this.parent().context("this program is in no folder")?;
+    let this = std::env::current_exe().context("locating the current executable")?;
+    let mut folder = this.parent().context("the executable has no parent directory")?;
     if folder.ends_with("deps") {
-        folder = folder.parent().context("deps is in no folder")?;
+        folder = folder.parent().context("deps has no parent directory")?;
     }
     let path = folder.join(name);
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
@@ -75,7 +75,7 @@ fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
         folder.join(name).display()
     );
     let mut cargo = cargo(root);
-    // All packages with programs, so that the dependencies that they share are not built twice with different features.
+    // Build all binary packages together, so that shared dependencies are not built twice with different features.
     for package in ["portcullis", "portcullis-chaos", "portcullis-sim"] {
         cargo.args(["-p", package]);
     }
@@ -87,7 +87,7 @@ fn build(name: &str, folder: &Path, root: &Path) -> anyhow::Result<()> {
         Some(profile) => {
             cargo.args(["--profile", profile]);
         }
-        None => bail!("{} is no folder of a build", folder.display()),
+        None => bail!("{} is not a build directory", folder.display()),
     }
     run(&mut cargo, name)
 }
@@ -108,7 +108,7 @@ fn run(cargo: &mut Command, name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// When a source of these folders was last changed; `None` where there are none.
+/// Returns the latest modification time of the source files in `dirs`, or `None` if there are none.
 fn newest_source(root: &Path, folders: &[&str]) -> Option<SystemTime> {
     let mut newest = None;
     let mut folders: Vec<PathBuf> = folders.iter().map(|name| root.join(name)).collect();
@@ -116,7 +116,7 @@ fn newest_source(root: &Path, folders: &[&str]) -> Option<SystemTime> {
         for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.is_dir() {
-                // What belongs to tests and benches alone does not change the program.
+                // Test and benchmark code does not affect the binary.
                 if !["tests", "benches", "chaos-tests/support"]
                     .iter()
                     .any(|name| path.ends_with(name))

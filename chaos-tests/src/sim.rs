@@ -1,4 +1,4 @@
-//! `portcullis-chaos sim`: many seeds, one seed again, or planted bugs.
+//! `portcullis-chaos sim`: runs a range of seeds, replays one seed, or runs mutation tests.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
@@ -12,45 +12,45 @@ use portcullis_chaos::simulation::{Caught, Outcome, Simulator, Summary, Sweep, h
 
 use crate::VERIFICATION_FAILED;
 
-/// From so many seeds on every kind of fault has to be proven.
+/// A sweep of at least this many seeds must exercise every fault kind and reach every coverage point.
 const COMPLETE: u64 = 200;
 
-/// What is simulated.
+/// Options of the `sim` command.
 #[derive(Debug, Args)]
 pub(crate) struct SimArgs {
-    /// How many seeds.
+    /// Number of seeds to run.
     #[arg(long, default_value_t = 20, conflicts_with_all = ["seed", "mutants"])]
     seeds: u64,
-    /// The first of them.
+    /// First seed to run.
     #[arg(long, default_value_t = 1, conflicts_with_all = ["seed", "mutants"])]
     first_seed: u64,
-    /// Runs on until a promise is broken, whatever --seeds says.
+    /// Run until an invariant is violated, ignoring --seeds.
     #[arg(long, conflicts_with_all = ["seed", "mutants"])]
     until_failure: bool,
-    /// Begins no seed after so many minutes.
+    /// Stop starting new seeds after this many minutes.
     #[arg(long, conflicts_with_all = ["seed", "mutants"])]
     minutes: Option<u64>,
-    /// Replays one seed and shows all that it shows.
+    /// Replay one seed and print its full result.
     #[arg(long, conflicts_with = "mutants")]
     seed: Option<u64>,
-    /// Of its faults only these, by their numbers.
+    /// Inject only the seed's faults with these numbers.
     #[arg(long, value_delimiter = ',', num_args = 0.., requires = "seed")]
     only: Option<Vec<u32>>,
-    /// Writes what happens into this file; RUST_LOG says how much.
+    /// Write a trace to this file. RUST_LOG sets the level.
     #[arg(long, requires = "seed")]
     trace: Option<PathBuf>,
-    /// Builds the simulation with planted bugs and shows how many seeds it takes to catch each of them.
+    /// Run mutation tests: build with deliberate bugs and report how many seeds it takes to catch each.
     #[arg(long)]
     mutants: bool,
-    /// Of these only the one of this name.
+    /// Test only the mutant with this name.
     #[arg(long, requires = "mutants")]
     mutant: Option<String>,
-    /// Longest real time that one seed may take, seconds.
+    /// Timeout per seed, in real seconds.
     #[arg(long, default_value_t = 300)]
     patience: u64,
 }
 
-/// The exit code: 0 if no promise was broken, every fault was proven where that is asked for, and no planted bug survived.
+/// Returns the exit code: 0 if all invariants held, any required fault coverage was reached, and no mutant survived.
 pub(crate) async fn run(args: SimArgs) -> anyhow::Result<u8> {
     Ok(match kept(args).await? {
         true => 0,
@@ -97,7 +97,7 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
         () = asked_to_stop => anyhow::bail!("interrupted"),
     };
     bar.finish_and_clear();
-    // Few are made small: each takes as many runs as it has faults.
+    // Minimise only the first few failures, because each takes one run per fault.
     for failure in failures.iter().take(3) {
         let reduced = reduce(simulator, failure).await?;
         if std::io::stdout().is_terminal() {
@@ -110,7 +110,7 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
             for violation in &reduced.violations {
                 writeln!(out, "  {violation}")?;
             }
-            writeln!(out, "  at step {}; again: {}", reduced.step, reduced.replay)?;
+            writeln!(out, "  at step {}; replay with: {}", reduced.step, reduced.replay)?;
         } else {
             print(&serde_json::json!({ "reduced": reduced }))?;
         }
@@ -121,7 +121,7 @@ async fn many(simulator: &Simulator, args: &SimArgs) -> anyhow::Result<bool> {
     let complete = summary.seeds < COMPLETE || (unproven.is_empty() && unreached.is_empty());
     if !complete {
         eprintln!(
-            "no seed proves these faults: [{}]; none reaches these places: {unreached:?}",
+            "faults that never took effect: [{}]; coverage points not reached: {unreached:?}",
             unproven.join(", ")
         );
     }
@@ -135,7 +135,7 @@ async fn mutants(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bo
         writeln!(
             out,
             "{:<28} {:<6} {:>6} {:>7}  found",
-            "planted bug", "breaks", "seeds", "allowed"
+            "mutant", "breaks", "seeds", "allowed"
         )?;
     }
     let all = hunt(simulator, only, |caught| {
@@ -144,7 +144,7 @@ async fn mutants(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bo
         } else {
             serde_json::to_string(caught).unwrap_or_default()
         };
-        // Whoever reads may have gone; the exit code says it as well.
+        // Stdout may be closed. The exit code still reports the result.
         let _ = writeln!(std::io::stdout(), "{line}");
     });
     let all = all.await?;
@@ -154,7 +154,7 @@ async fn mutants(simulator: &Simulator, only: Option<&str>) -> anyhow::Result<bo
         .map(|one| one.name.as_str())
         .collect();
     if !survived.is_empty() {
-        eprintln!("not caught: {}; the checkers have a hole", survived.join(", "));
+        eprintln!("not caught: {}; the invariant checks have a gap", survived.join(", "));
     }
     Ok(survived.is_empty())
 }

@@ -1,4 +1,5 @@
-//! The system calls of a node, as `strace` sees them: which bytes went where, and in which order calls began and ended.
+//! Traces a node's system calls with `strace`, recording the bytes written and the order in which calls start and
+//! finish.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -8,35 +9,35 @@ use anyhow::{Context, bail};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-/// Attaching to a process with a handful of threads takes no longer.
+/// Ample for a process with a handful of threads.
 const ATTACHED_WITHIN: Duration = Duration::from_secs(20);
 
-/// One call that has ended.
+/// A completed system call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Call {
-    /// Its name, such as `fdatasync`.
+    /// The call's name, such as `fdatasync`.
     pub name: String,
-    /// What its first descriptor is: a path, or `TCP:[from->to]`.
+    /// The target of the first file descriptor: a path, or `TCP:[from->to]`.
     pub target: String,
-    /// The bytes that it was given.
+    /// The bytes passed to the call, truncated to the number written.
     pub data: Vec<u8>,
-    /// What it returned; negative if it failed.
+    /// The return value, negative on failure.
     pub result: i64,
-    /// Its place among all beginnings and ends of calls.
+    /// Position of the call's start in the trace, which orders the starts and ends of all calls.
     pub began: usize,
-    /// So is this, and both can be compared with those of other calls.
+    /// Position of the call's end, comparable with `began` and `ended` of any call.
     pub ended: usize,
-    /// When it ended, seconds since 1970-01-01T00:00:00Z.
+    /// Completion time, in seconds since the Unix epoch.
     pub ended_at: f64,
 }
 
-/// A tracer at work.
+/// A running `strace` process.
 pub struct Tracer {
     child: Child,
     out: PathBuf,
 }
 
-/// Why calls cannot be traced here, or `None` if they can.
+/// Returns the reason why `strace` cannot run on this machine, or `None` if it can.
 pub fn unusable() -> Option<String> {
     match std::process::Command::new("strace").arg("--version").output() {
         Ok(output) if output.status.success() => None,
@@ -49,11 +50,11 @@ pub fn unusable() -> Option<String> {
 }
 
 impl Tracer {
-    /// Traces a running process with all its threads, those to come included, into the file `out`. Returns once it does.
-    /// `arguments` say which calls, and what is done to them.
+    /// Starts tracing all current and future threads of `process` into the file `out`, and returns once attached.
+    /// `arguments` are extra `strace` options that select calls or inject faults.
     ///
     /// # Errors
-    /// If the process cannot be traced.
+    /// Fails if `strace` cannot attach.
     pub async fn attach(process: u32, out: &Path, arguments: &[&str]) -> anyhow::Result<Self> {
         let mut child = Command::new("strace")
             .args([
@@ -77,7 +78,7 @@ impl Tracer {
             .kill_on_drop(true)
             .spawn()
             .context("starting strace")?;
-        let stderr = child.stderr.take().context("strace has a standard error")?;
+        let stderr = child.stderr.take().context("capturing strace's stderr")?;
         let mut lines = BufReader::new(stderr).lines();
         let attached = async {
             let mut said = String::new();
@@ -91,8 +92,8 @@ impl Tracer {
         };
         tokio::time::timeout(ATTACHED_WITHIN, attached)
             .await
-            .with_context(|| format!("strace is not attached within {ATTACHED_WITHIN:?}"))??;
-        // It says more about threads that come and go; somebody has to read that.
+            .with_context(|| format!("strace did not attach within {ATTACHED_WITHIN:?}"))??;
+        // `strace` keeps logging thread starts and exits, so drain its stderr.
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         Ok(Self {
             child,
@@ -100,14 +101,14 @@ impl Tracer {
         })
     }
 
-    /// Ends the tracing; the process goes on. Returns its calls.
+    /// Detaches from the process, leaving it running, and returns the traced calls.
     ///
     /// # Errors
-    /// If the trace cannot be read.
+    /// Fails if the trace file cannot be read.
     pub async fn finish(mut self) -> anyhow::Result<Vec<Call>> {
         let id = self.child.id().and_then(|id| i32::try_from(id).ok());
         if let Some(pid) = id.and_then(rustix::process::Pid::from_raw) {
-            // Our child and not yet waited for.
+            // The child has not been reaped, so its pid cannot have been reused.
             let _ = rustix::process::kill_process(pid, rustix::process::Signal::INT);
         }
         self.child.wait().await?;
@@ -116,8 +117,7 @@ impl Tracer {
     }
 }
 
-/// Reads what `strace -f -ttt -T -yy -xx` writes. Calls that have not ended are left out, and so are lines about signals
-/// and exits.
+/// Parses the output of `strace -f -ttt -T -yy -xx`. Skips unfinished calls, signals and exits.
 pub fn parse(text: &str) -> Vec<Call> {
     let mut calls = Vec::new();
     let mut open: Vec<(&str, usize, String)> = Vec::new();
@@ -140,10 +140,10 @@ pub fn parse(text: &str) -> Vec<Call> {
             let Some((_, end)) = resumed.split_once("resumed>") else {
                 continue;
             };
-            // Printed when it ended.
+            // A resumed line carries the call's end time.
             calls.extend(call(&format!("{begun}{end}"), began, at, |_| time));
         } else {
-            // Printed with the time of its beginning.
+            // A complete line carries the call's start time.
             calls.extend(call(rest, at, at, |took| time + took));
         }
     }
@@ -166,7 +166,7 @@ fn call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -
             String::from_utf8_lossy(&unescape(target)).into_owned()
         });
     let mut data: Vec<u8> = arguments.split('"').skip(1).step_by(2).flat_map(unescape).collect();
-    // What a call did not take is given again by the next one.
+    // After a short write, the remaining bytes appear again in the next call.
     data.truncate(usize::try_from(result).unwrap_or(0));
     Some(Call {
         name: name.to_owned(),
@@ -179,7 +179,7 @@ fn call(text: &str, began: usize, ended: usize, ended_at: impl Fn(f64) -> f64) -
     })
 }
 
-/// `\x41B` is `AB`.
+/// Decodes hex escapes, for example `\x41B` to `AB`.
 fn unescape(text: &str) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(text.len() / 4);
     let mut rest = text.as_bytes();
@@ -195,18 +195,17 @@ fn unescape(text: &str) -> Vec<u8> {
     bytes
 }
 
-/// A piece of a body that HTTP/2 sent: which request of the connection it answers, its bytes, and the call that sent its
-/// last byte.
+/// An HTTP/2 DATA frame that the traced process sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sent {
-    /// Bytes of the body.
+    /// The frame's payload.
     pub data: Vec<u8>,
-    /// When the call began that carried its last byte, as in [`Call::began`].
+    /// [`Call::began`] of the call that wrote the frame's last byte.
     pub began: usize,
 }
 
-/// The bodies that HTTP/2 sent over one connection, in order. `calls` are all calls that wrote to it; the connection may
-/// have begun before them, at the boundary of a frame.
+/// Extracts the non-empty HTTP/2 DATA frames from the writes to one connection, in order. `calls` may start
+/// mid-connection, but must start at a frame boundary and have no gaps.
 pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<Sent> {
     const HEADER: usize = 9;
     let mut sent = Vec::new();
@@ -219,7 +218,7 @@ pub fn bodies<'a>(calls: impl Iterator<Item = &'a Call>) -> Vec<Sent> {
                 break;
             }
             let rest = pending.split_off(HEADER + length);
-            // RFC 9113, section 6.1: type 0 is DATA. No server pads.
+            // RFC 9113, section 6.1: type 0 is DATA. Assumes that the server uses no padding.
             if pending[3] == 0 && length > 0 {
                 sent.push(Sent {
                     data: pending.split_off(HEADER),

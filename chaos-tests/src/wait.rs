@@ -1,11 +1,11 @@
-//! Waiting for a condition, with a deadline: nothing is slept for to be right.
+//! Polls for a condition with a timeout, so that tests do not depend on fixed sleeps.
 
 use std::time::{Duration, Instant};
 
-/// Probes until there is a value.
+/// Calls `probe` until it succeeds.
 ///
 /// # Errors
-/// If there is none in time; the error of the last probe says why.
+/// Fails on timeout, with the last error from `probe`.
 pub async fn eventually<T>(
     what: &str,
     within: Duration,
@@ -15,7 +15,7 @@ pub async fn eventually<T>(
     loop {
         match probe().await {
             Ok(value) => return Ok(value),
-            Err(why) if Instant::now() > end => anyhow::bail!("{what}: not within {within:?}: {why}"),
+            Err(why) if Instant::now() > end => anyhow::bail!("{what}: timed out after {within:?}: {why}"),
             Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
         }
     }

@@ -1,4 +1,4 @@
-//! A write as a client makes it, and what it is told.
+//! Sends numbered test writes and classifies their outcomes.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
@@ -8,24 +8,24 @@ use tonic::transport::Channel;
 
 use crate::cluster::{CALL, deadline};
 
-/// The system that our writes come from.
+/// The request source of all test writes.
 pub const SOURCE: &str = "chaos";
-/// No lane stands there, so that what is announced for it stays as it is.
+/// A terminal without lanes, so that its containers are never scanned.
 const TERMINAL: &str = "T9";
 
-/// What a client was told of a write.
+/// The outcome of a request, as seen by the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Told {
-    /// It took effect; the answer's bytes.
+    /// The request took effect. Holds the encoded response.
     Applied(Vec<u8>),
-    /// It certainly has no effect, and why.
+    /// The request definitely had no effect. Holds the refusal reason.
     Refused(String),
-    /// It may be there or may not, for ever, but never twice.
+    /// The request may take effect at any time or never, but at most once.
     Unknown,
 }
 
-/// The announcement of this number. Its request id and its container are made of the number, so that the log says which
-/// one it is.
+/// Builds the announcement for `serial`. The request id and container number are derived from `serial`, so that the
+/// write can be identified in the log.
 pub fn request(serial: u64) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
         context: Some(pb::RequestContext {
@@ -52,12 +52,12 @@ pub fn request(serial: u64) -> pb::AnnounceRequest {
     }
 }
 
-/// The container of this number.
+/// Returns the container number for `serial`.
 pub fn equipment(serial: u64) -> String {
     format!("CH{serial:09}")
 }
 
-/// Sends the announcement of this number, once.
+/// Sends the announcement for `serial` without retrying.
 pub async fn send(channel: Channel, serial: u64) -> Told {
     let mut client = InspectionServiceClient::new(channel);
     let answer = client.announce(deadline(request(serial), CALL));

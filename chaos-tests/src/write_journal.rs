@@ -46,7 +46,7 @@ impl Account {
     /// Opens or creates the journal at this path.
     ///
     /// # Errors
-    /// If the file cannot be read; names the line that cannot be parsed.
+    /// Fails if the file cannot be read or parsed. A parse error includes the line number.
     pub fn open(path: &Path) -> anyhow::Result<Self> {
         let file = File::options()
             .create(true)
@@ -81,7 +81,7 @@ impl Account {
     /// Returns an unused serial number, after journalling its reservation.
     ///
     /// # Errors
-    /// If the journal cannot be written.
+    /// Fails if the journal cannot be written.
     pub fn reserve(&mut self) -> anyhow::Result<u64> {
         if self.next == self.reserved {
             self.reserved += BLOCK;
@@ -97,7 +97,7 @@ impl Account {
     /// Records the response to a write. An unknown outcome may become applied after a retry.
     ///
     /// # Errors
-    /// If the journal cannot be written.
+    /// Fails if the journal cannot be written.
     pub fn record(&mut self, serial: u64, told: Told) -> anyhow::Result<()> {
         let mut line = Line {
             serial: Some(serial),
@@ -113,7 +113,7 @@ impl Account {
         Ok(())
     }
 
-    /// All responses, by serial number.
+    /// Returns the outcome of each write, by serial number.
     pub fn told(&self) -> &BTreeMap<u64, Told> {
         &self.told
     }
@@ -132,7 +132,7 @@ impl Account {
                 (Some(answer), None, None) => Told::Applied(hex::decode(answer).context("applied")?),
                 (None, Some(reason), None) => Told::Refused(reason.clone()),
                 (None, None, Some(true)) => Told::Unknown,
-                _ => anyhow::bail!("an answer is exactly one of applied, refused and unknown"),
+                _ => anyhow::bail!("a response must have exactly one of applied, refused and unknown"),
             };
             self.told.insert(serial, told);
         }
@@ -152,7 +152,7 @@ impl Account {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+    #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
     use super::*;
 
@@ -168,7 +168,7 @@ mod tests {
         account.record(2, Told::Unknown).unwrap();
         account.record(2, Told::Applied(vec![3])).unwrap();
         drop(account);
-        // Killed in the middle of a line.
+        // Simulate a crash in the middle of a line.
         let mut text = std::fs::read_to_string(&path).unwrap();
         text.push_str("{\"serial\":3,\"appl");
         std::fs::write(&path, text).unwrap();

@@ -1,7 +1,8 @@
-//! How long interpreters take for one container: what an actor of a lane spends before it can answer again.
+//! Benchmarks each interpreter on one container. A lane's actor cannot handle other messages during this time.
 //!
-//! `cargo bench -p portcullis-detectors --bench interpreters`. Gamma spectra have a bench of their own, `radiation`.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-detectors --bench interpreters`. Gamma spectra have a separate benchmark,
+//! `radiation`.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 #![allow(unreachable_pub, dead_code, reason = "the support modules are shared with tests")]
 
 #[path = "support/noise.rs"]

@@ -1,9 +1,9 @@
-//! How fast N42.42 documents are read: a pass of 24 samples of 8 germanium detectors in both editions, with channels written
-//! out and with runs of zeros counted, and the recorded pass of the test data if it is there.
+//! Benchmarks N42.42 parsing on a pass of 24 samples from 8 germanium detectors, in both editions, with and without
+//! `CountedZeroes` compression. Also uses a recorded pass if the test data is available.
 //!
-//! `cargo bench -p portcullis-detectors --bench n42`. The anchor is a count of line ends in the same bytes with memchr.
-//! `PORTCULLIS_TEST_DATA` names the folder of the test data.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-detectors --bench n42`, with `PORTCULLIS_TEST_DATA` set to the test data
+//! directory. The `anchor` row is a baseline that counts newlines in the same bytes with memchr.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 #![allow(unreachable_pub, dead_code, reason = "the support modules are shared with tests")]
 
 #[path = "support/documents.rs"]
@@ -52,7 +52,7 @@ fn reading(criterion: &mut Criterion) {
                 bench.iter(|| read_with(black_box(bytes), spectra).unwrap());
             });
         }
-        // As an interpreter uses a record: the channels of one sample after the other.
+        // Unpack one sample at a time, as an interpreter does.
         group.bench_with_input(
             BenchmarkId::new("keep, then unpack each sample", &name),
             &bytes,

@@ -1,8 +1,8 @@
-//! A second of a germanium portal: 8 detectors, 4 samples, 16,384 channels, rebinned; and the identification
-//! when the pass ends.
+//! Benchmarks rebinning one second of germanium portal data (8 detectors, 4 samples, 16,384 channels), and nuclide
+//! identification at the end of the pass.
 //!
-//! `cargo bench -p portcullis-detectors --bench radiation`. The pass before it is 8 s long; a potash load stands in it.
-#![allow(clippy::unwrap_used, missing_docs, reason = "a bench that cannot go on fails")]
+//! Run with `cargo bench -p portcullis-detectors --bench radiation`. Both start after 8 s of a pass with a potash load.
+#![allow(clippy::unwrap_used, missing_docs, reason = "benchmarks may panic")]
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use portcullis_detectors::radiation::spectral::response::Detector;
@@ -13,11 +13,11 @@ use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample,
 const CHANNELS: usize = 16_384;
 const KEV: f64 = 0.1875;
 
-/// Background that falls with energy, and lines at `lines` keV with so many counts each, all in `real_s` seconds.
+/// Generates a sample of `real_s` seconds: a background that falls with energy, plus `lines` given as (keV, counts).
 fn sample(real_s: f64, slot: usize, lines: &[(f64, u32)]) -> RadiationSample {
     let mut counts: Vec<u32> = (0..CHANNELS)
         .map(|channel| {
-            // A repeatable scatter of single counts, denser at low energies.
+            // Deterministic pseudo-random counts, denser at low energies.
             let mean = real_s * 0.35 * (-(channel as f64) / 1_500.0).exp();
             let dice = (channel * 7_919 + slot * 104_729) % 1_000;
             mean as u32 + u32::from((dice as f64) < mean.fract() * 1_000.0)

@@ -1,4 +1,4 @@
-//! Scores and gas concentrations of a custom sensor. The policy, not the interpreter, turns them into weights.
+//! Aggregates the scores and gas concentrations from a custom sensor. The policy later converts them into weights.
 
 use portcullis_domain::air::CarbonDioxide;
 use portcullis_domain::evidence::{Ability, Score, Weights};
@@ -9,7 +9,8 @@ use portcullis_domain::reading::ScoreReading;
 
 use crate::Interpretation;
 
-/// The highest score and the worst quality of a pass: a later clean reading never cancels an alarm or a fault.
+/// Tracks the highest score and worst quality in a pass, so that a later clean reading never cancels an alarm or a
+/// fault.
 #[derive(Debug, Clone, Default)]
 pub struct ScoreInterpreter {
     highest: Option<Score>,
@@ -19,7 +20,7 @@ pub struct ScoreInterpreter {
 }
 
 impl ScoreInterpreter {
-    /// Takes a reading.
+    /// Adds a reading and returns the interpretation of the pass so far.
     pub fn push(&mut self, reading: &ScoreReading) -> Interpretation {
         self.highest = self.highest.max(reading.score);
         self.worst = self.worst.max(Some(reading.ability));
@@ -30,7 +31,8 @@ impl ScoreInterpreter {
         }
     }
 
-    /// Takes an analysis of container air. Its score is the carbon dioxide that the declared goods do not explain, in ppm.
+    /// Adds an analysis of container air. The score is the excess carbon dioxide not explained by the declared goods,
+    /// in ppm.
     pub(crate) fn push_gases(&mut self, gases: &[GasReading], manifest: &Manifest) -> Interpretation {
         let (mut findings, mut ability) = (Vec::new(), Ability::Clear);
         for reading in gases {
@@ -51,7 +53,8 @@ impl ScoreInterpreter {
             findings.push(Finding::new(FindingCode::CarbonDioxideHigh, "people", detail));
         }
         if carbon_dioxide == CarbonDioxide::Explained {
-            // A first sample of outdoor air must not speak against people.
+            // Drop the zero score of an earlier outdoor-air sample, which would count as evidence that nobody is
+            // inside.
             self.highest.take_if(|earlier| earlier.0 == 0);
         }
         Interpretation {

@@ -1,29 +1,30 @@
-//! What an interpreter hands on: weights, how well it could see, and what casts doubt on it.
+//! The output of an interpreter, and helpers for converting likelihood ratios into weights.
 
 use portcullis_domain::evidence::{Ability, Weights};
 use portcullis_domain::finding::Finding;
 
-/// No interpreter of this crate gives more than this for or against a family, in milli-decibans: a likelihood ratio of
-/// 10,000. Its models are simple, and beyond that they would only state how wrong they are. The ledger's own limit is
-/// wider, for sensors that are known better.
+/// Maximum absolute weight that any interpreter in this crate gives a threat family, in milli-decibans: a likelihood
+/// ratio of 10,000. The models are simple, so larger values would only reflect model error. The ledger's limit is
+/// wider, to allow for better characterised sensors.
 pub const WEIGHT_CAP: i32 = 40_000;
 
-/// What one source makes of one container.
+/// One source's assessment of one container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Interpretation {
-    /// Weight of evidence for each family, milli-decibans.
+    /// Weight of evidence for each threat family, in milli-decibans.
     pub weights: Weights,
-    /// Whether it could see.
+    /// How well the source could observe the load.
     pub ability: Ability,
     /// Quality findings.
     pub findings: Vec<Finding>,
 }
 
-/// The weight of a natural-log likelihood ratio: 10,000 log10 LR, rounded half away from zero, between `low` and `high`.
+/// Converts a natural-log likelihood ratio to milli-decibans (10,000 log10 LR), rounded half away from zero and clamped
+/// to `low..=high`.
 ///
-/// Here floats end. `ln` and `exp` may differ in the last bit between platforms, so a weight may differ by one
-/// milli-deciban between machines. That is harmless: a reading is interpreted once, by the lane that took it in, and
-/// the weight is recorded; nobody computes it again to agree on it.
+/// This is the boundary between floating-point and integer arithmetic. `ln` and `exp` may differ in the last bit
+/// between platforms, so a weight may differ by one milli-deciban. That is harmless: only the receiving lane interprets
+/// a reading, and replicas use the recorded weight.
 pub(crate) fn milli_decibans(log_ratio: f64, low: i32, high: i32) -> i32 {
     if log_ratio.is_nan() {
         return 0;
@@ -32,7 +33,7 @@ pub(crate) fn milli_decibans(log_ratio: f64, low: i32, high: i32) -> i32 {
     weight.clamp(f64::from(low), f64::from(high)) as i32
 }
 
-/// ln(sum of exp), without overflow.
+/// Computes `ln(sum(exp(term)))` without overflow.
 pub(crate) fn log_sum(terms: &[f64]) -> f64 {
     let top = terms.iter().copied().fold(f64::NEG_INFINITY, f64::max);
     if !top.is_finite() {

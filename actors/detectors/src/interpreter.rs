@@ -1,4 +1,5 @@
-//! The interpreter of any one device, for those who hold readings of all kinds: lanes, and whoever judges lanes.
+//! Dispatches a device's readings to the interpreter for its modality. Used by lanes and by the tools that evaluate
+//! them.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{Modality, Score};
@@ -13,48 +14,48 @@ use crate::radiography::{ImageWeighing, RadiographyInterpreter, View};
 use crate::trace::TraceInterpreter;
 use crate::{Interpretation, magnetometer, nqr, ocr, radiation, trace, weighbridge};
 
-/// What readings are compared with.
+/// The declared data against which readings are compared.
 #[derive(Debug, Clone, Copy)]
 pub struct Declared<'a> {
-    /// What is said to be inside.
+    /// The container's declared contents.
     pub manifest: &'a Manifest,
     /// The container's number.
     pub equipment: &'a EquipmentId,
 }
 
-/// Interprets what one device reads in one pass, reading by reading.
+/// Incrementally interprets one device's readings during one pass.
 #[derive(Debug, Clone)]
 pub enum Interpreter {
-    /// Begins with the first sample, because it needs the background first.
+    /// A radiation portal. Its interpreter is created on the first sample, once the background is known.
     Radiation {
-        /// Samples without a vehicle.
+        /// Background samples, taken with no vehicle present.
         backgrounds: Vec<RadiationSample>,
-        /// None before the first sample.
+        /// `None` until the first sample of the pass.
         running: Option<PortalInterpreter>,
     },
-    /// One weighing a pass; a later one takes the place of an earlier one.
+    /// A weighbridge. A later weighing in the same pass replaces an earlier one.
     Weighbridge,
-    /// All that the cameras read.
+    /// Cameras that read the container number.
     Ocr {
-        /// One for each look of a camera; they are weighed together.
+        /// One recognition per camera capture. They are evaluated together.
         seen: Vec<Recognition>,
     },
-    /// One reading for each excitation; they add up.
+    /// An NQR sensor. Accumulates one reading per excitation.
     Nqr(NqrInterpreter),
-    /// One profile a pass.
+    /// A magnetometer array, which sends one profile per pass.
     Magnetometer,
-    /// Strips and reports.
+    /// An X-ray scanner, which sends image strips and threat reports.
     Radiography(Box<RadiographyInterpreter>),
-    /// Blanks and swabs.
+    /// A trace detector, which analyses blanks and swabs.
     Trace(Box<TraceInterpreter>),
-    /// Scores of a custom sensor. Its opaque readings are left to an external algorithm.
+    /// A custom sensor that sends scores. Opaque readings are handled by an external algorithm instead.
     Custom(ScoreInterpreter),
-    /// No device measures a manifest: no evidence comes, and the policy sees that.
+    /// Used for the manifest modality, which no device measures. The policy sees the evidence as missing.
     None,
 }
 
 impl Interpreter {
-    /// Begins a pass of a device of this modality.
+    /// Creates an interpreter for one pass of a device with the given modality.
     pub fn new(modality: Modality) -> Self {
         match modality {
             Modality::Radiation => Self::Radiation {
@@ -73,7 +74,7 @@ impl Interpreter {
         }
     }
 
-    /// Has images weighed so, if this device makes any. To be said before the first reading.
+    /// Sets how X-ray images are scored. Must be called before the first reading. Has no effect on other modalities.
     #[must_use]
     pub fn weighing_images(self, weighing: ImageWeighing) -> Self {
         match self {
@@ -82,7 +83,8 @@ impl Interpreter {
         }
     }
 
-    /// Takes what was measured in front of the pass. Backgrounds after the first sample of a vehicle change nothing.
+    /// Adds a background or blank measured before the pass. Backgrounds are ignored once the first vehicle sample has
+    /// arrived.
     pub fn take_prelude(&mut self, content: &ReadingContent) {
         match (self, content) {
             (Self::Radiation { backgrounds, .. }, ReadingContent::RadiationBackground(sample)) => {
@@ -93,8 +95,8 @@ impl Interpreter {
         }
     }
 
-    /// Takes a reading of the pass and says what everything so far means; nothing if the reading tells nothing new, or
-    /// is of another kind of device.
+    /// Adds a reading and returns the interpretation of the pass so far. Returns `None` if there is no update, or if
+    /// the reading is of another modality.
     pub fn push(&mut self, content: &ReadingContent, declared: Declared<'_>) -> Option<Interpretation> {
         match (self, content) {
             (Self::Radiation { backgrounds, running }, ReadingContent::Radiation(sample)) => {
@@ -112,7 +114,7 @@ impl Interpreter {
                 Some(ocr::interpret(seen, declared.equipment, declared.manifest))
             }
             (Self::Nqr(interpreter), ReadingContent::Nqr(waveform)) => {
-                // A coil reaches only the goods next to it, so finding nothing does not speak for the container.
+                // The coil senses only nearby goods, so a negative result must not lower the container's risk.
                 let mut known = interpreter.push(waveform, declared.manifest);
                 known.weights.0 = known.weights.0.map(|weight| weight.max(0));
                 Some(known)
@@ -140,7 +142,7 @@ impl Interpreter {
         }
     }
 
-    /// The device has nothing more to say: what the whole pass means, for devices that see it differently then.
+    /// Ends the pass. Returns a final interpretation for modalities that re-evaluate the complete pass.
     pub fn finish(&mut self, declared: Declared<'_>) -> Option<Interpretation> {
         match self {
             Self::Radiation {

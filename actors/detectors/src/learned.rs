@@ -1,4 +1,4 @@
-//! The learned models that a policy names: what they weigh, and how any of them is read.
+//! Loads the trained manifest and image models that a policy refers to.
 
 use std::sync::Arc;
 
@@ -12,20 +12,20 @@ use crate::manifest::ManifestModels;
 use crate::radiography::{ImageModel, ImageWeighing};
 use crate::risk::RiskModel;
 
-/// A learned model of any kind.
+/// A trained model of either kind.
 #[derive(Debug, Clone)]
 pub enum LearnedModel {
-    /// It rates declared goods.
+    /// Scores declared goods.
     Manifest(Arc<RiskModel>),
-    /// It weighs X-ray images.
+    /// Scores X-ray images.
     Image(Arc<ImageModel>),
 }
 
 impl LearnedModel {
-    /// Reads a model from its bytes.
+    /// Deserialises a model.
     ///
     /// # Errors
-    /// When they are those of no model that this version can weigh with.
+    /// Fails if `bytes` is not a model that this version supports.
     pub fn read(bytes: &[u8]) -> Result<Self, CodecError> {
         match ImageModel::begins(bytes) {
             true => from_bytes(bytes).map(|model| Self::Image(Arc::new(model))),
@@ -33,7 +33,7 @@ impl LearnedModel {
         }
     }
 
-    /// What it was learned from.
+    /// Returns the model's name, which describes its training data.
     pub fn name(&self) -> &str {
         match self {
             Self::Manifest(model) => &model.parts().name,
@@ -41,7 +41,7 @@ impl LearnedModel {
         }
     }
 
-    /// The first cluster version whose nodes can all read it.
+    /// Returns the earliest cluster version in which every node can read this model.
     pub fn since(&self) -> Version {
         let records_training = match self {
             Self::Manifest(model) => model.records_training(),
@@ -51,7 +51,7 @@ impl LearnedModel {
         if records_training { Version::V3 } else { Version::V1 }
     }
 
-    /// Its bytes.
+    /// Serialises the model.
     pub fn bytes(&self) -> Vec<u8> {
         match self {
             Self::Manifest(model) => to_bytes(&**model),
@@ -59,23 +59,23 @@ impl LearnedModel {
         }
     }
 
-    /// What policies name it by.
+    /// Returns the digest by which policies refer to the model.
     pub fn digest(&self) -> Digest {
         Digest::of(&self.bytes())
     }
 }
 
-/// All models that one policy names.
+/// All the models used by one policy.
 #[derive(Debug, Clone)]
 pub struct LearnedModels {
-    /// Those that weigh manifests.
+    /// The models that score manifests.
     pub manifests: ManifestModels,
-    /// What weighs images.
+    /// The model or rules that score images.
     pub images: ImageWeighing,
 }
 
 impl LearnedModels {
-    /// No models: rules weigh everything.
+    /// Returns an empty set, so that rules do all the scoring.
     pub fn none() -> Self {
         Self {
             manifests: ManifestModels::none(),
@@ -83,7 +83,7 @@ impl LearnedModels {
         }
     }
 
-    /// The digest of the image model, if that was trained on simulated scans.
+    /// Returns the image model's digest if the model was trained on simulated scans.
     pub fn simulated_image_model(&self) -> Option<Digest> {
         match &self.images {
             ImageWeighing::Learned(model) if is_simulated_name(&model.parts().name) => Some(model.digest()),
@@ -91,8 +91,8 @@ impl LearnedModels {
         }
     }
 
-    /// The models that a policy names, with its exchange rates, from wherever `find` has them.
-    /// One that it does not have, or that is of the wrong kind, is noted as unreadable: rules weigh in its place, and say so.
+    /// Resolves the policy's models with `find` and attaches its exchange rates. A model that is missing or of the
+    /// wrong kind is marked unreadable. Scoring then falls back to rules and reports a finding.
     pub fn of(policy: &Policy, find: impl Fn(&Digest) -> Option<LearnedModel>) -> Self {
         let manifests = policy
             .manifest_models

@@ -1,29 +1,30 @@
-//! Raw readings to evidence: what a detector sent, as weights for each threat family.
+//! Converts raw detector readings into evidence: a weight for each threat family. Start with `Interpreter`, which
+//! dispatches readings to the per-detector modules.
 //!
-//! Everything here is a pure function: bytes or counts in, values out; no I/O, no clock, no randomness. Interpretation
-//! happens once, on the node that took the reading in; its result is recorded with the interpreter's name and version,
-//! and nobody has to compute it again to agree on it. Floats are used inside and end at the weights.
+//! The code is pure: no I/O, clock or randomness. A reading is interpreted once, on the node that received it. The
+//! result is recorded with the interpreter's name and version, so replicas never recompute it. Floats are used only
+//! internally; weights are integers.
 //!
 //! - [`algorithm`]: input and evidence of external algorithms
 //! - [`custom`]: scores of custom sensor kinds
-//! - [`Interpreter`]: any of the following behind one face, reading by reading
+//! - [`Interpreter`]: a common incremental interface to the detectors below
 //! - [`n42`]: ANSI N42.42 radiation records, both editions
 //! - [`radiation`]: gamma and neutron counts, sample by sample; nuclides from spectra, second by second
-//! - [`radiography`]: transmission images, strip by strip: mass, anomalies, a vendor's threat reports, and what a learned model
-//!   makes of the whole
+//! - [`radiography`]: transmission images, strip by strip: mass, anomalies, vendor threat reports, and a trained
+//!   model's score for the whole image
 //! - [`trace`]: ion mobility spectra of swabs, and the alarms of their instruments
-//! - [`weighbridge`]: measured against declared mass
+//! - [`weighbridge`]: compares measured and declared mass
 //! - [`nqr`]: echoes of nuclear quadrupole resonance, for explosives and narcotics
-//! - [`magnetometer`]: magnetic objects in a passing container, against what is declared
-//! - [`ocr`]: the container number read against the one announced
-//! - [`manifest`]: weighing a manifest, by learned models and by rules; vague goods descriptions
-//! - [`risk`]: a declared goods item, by a model learned from past outcomes
-//! - [`LearnedModels`]: the models of all kinds that a policy names
+//! - [`magnetometer`]: compares magnetic objects in a passing container with the declared goods
+//! - [`ocr`]: compares the recognised container number with the announced one
+//! - [`manifest`]: scores a manifest with trained models and rules, and detects vague goods descriptions
+//! - [`risk`]: scores a declared goods item with a model trained on past outcomes
+//! - [`LearnedModels`]: all the trained models that a policy uses
 //!
 //! The document readers ([`declaration`], [`container_list`], [`xml`], [`table`], [`decimal`], [`file_type`]) are re-exported
 //! from [`portcullis_documents`].
 //!
-//! Without readings of a modality the policy sees no such evidence, which is not the same as evidence of nothing.
+//! A modality without readings produces no evidence. The policy treats that differently from a clean result.
 
 pub mod algorithm;
 pub mod custom;

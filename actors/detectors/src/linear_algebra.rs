@@ -5,7 +5,7 @@ use multiversion::multiversion;
 /// Independent accumulators. The fixed order of a single floating-point sum would prevent vectorisation.
 const LANES: usize = 8;
 
-/// The sum of the products of three slices of the same length.
+/// Returns the sum of the element-wise products of three equal-length slices.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 pub(crate) fn weighted_dot(weights: &[f64], a: &[f64], b: &[f64]) -> f64 {
     let mut sums = [0.0; LANES];
@@ -30,7 +30,7 @@ pub struct Cholesky {
 }
 
 impl Cholesky {
-    /// Factors the matrix whose lower triangle is given row by row; none if it is not positive definite.
+    /// Factors the matrix whose lower triangle is given row by row. Returns `None` if it is not positive definite.
     pub(crate) fn of(rows: Vec<Vec<f64>>) -> Option<Self> {
         Self::with_min_pivot(rows, 0.0_f64.next_up()).ok()
     }
@@ -38,7 +38,7 @@ impl Cholesky {
     /// Factors the matrix whose lower triangle is given row by row.
     ///
     /// # Errors
-    /// The index of the first row whose pivot is below `min_pivot` or not finite.
+    /// Returns the index of the first row whose pivot is below `min_pivot` or not finite.
     pub fn with_min_pivot(mut rows: Vec<Vec<f64>>, min_pivot: f64) -> Result<Self, usize> {
         for at in 0..rows.len() {
             let (above, rest) = rows.split_at_mut(at);
@@ -60,7 +60,7 @@ impl Cholesky {
         &self.rows
     }
 
-    /// Solves L L^T x = `right` by forward and backward substitution. If the sizes differ, the smaller one applies.
+    /// Solves L L^T x = `rhs` by forward and backward substitution. If the dimensions differ, uses the smaller.
     pub fn solve(&self, right: &[f64]) -> Vec<f64> {
         let size = right.len().min(self.rows.len());
         let (rows, mut solution) = (&self.rows[..size], right[..size].to_vec());
@@ -84,7 +84,7 @@ impl Cholesky {
     }
 }
 
-/// The sum of products, as far as both slices reach.
+/// Returns the dot product over the length of the shorter slice.
 pub(crate) fn dot(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(a, b)| a * b).sum()
 }

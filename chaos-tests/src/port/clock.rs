@@ -1,4 +1,4 @@
-//! The port's clock as its devices have it: set by the nodes, carried on by tokio's.
+//! The devices' view of the port clock: synchronised from the nodes and extrapolated with tokio's clock.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use super::client::Client;
 use crate::history::Request;
 use crate::write::Told;
 
-/// Clocks are set again after so long: those of nodes are moved by faults, and drift.
+/// Node clocks drift and are moved by injected faults, so the clock is resynchronised periodically.
 const SET_EVERY: Duration = Duration::from_secs(10);
 
-/// The port's time, as it was set last.
+/// The port time at the last synchronisation, and the clock's speed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PortTime {
     port_ms: u64,
@@ -23,7 +23,7 @@ pub(super) struct PortTime {
 }
 
 impl PortTime {
-    /// A clock that shows this now, and passes so many times as fast as the real one.
+    /// Creates a clock that reads `port_ms` now and runs at `speed` times real time.
     pub(super) fn starting(port_ms: u64, speed: f64) -> Self {
         Self {
             port_ms,
@@ -32,20 +32,20 @@ impl PortTime {
         }
     }
 
-    /// Now, on the port's clock.
+    /// Returns the current port time.
     pub(super) fn now(&self) -> Timestamp {
         let passed = self.set.elapsed().as_secs_f64() * 1000.0 * self.speed;
         Timestamp(self.port_ms.saturating_add(passed as u64))
     }
 
-    /// How long so many milliseconds of the port take.
+    /// Converts milliseconds of port time to real time.
     pub(super) fn real_wait(&self, port_ms: u64) -> Duration {
         Duration::try_from_secs_f64(port_ms as f64 / 1000.0 / self.speed).unwrap_or(Duration::MAX)
     }
 }
 
-/// Sets the port's clock from the nodes, again and again. It takes the middle one, so that one node that is off moves nobody; of
-/// two it takes the one that agrees with what the clock shows.
+/// Periodically synchronises the port clock with the nodes. Uses the median, so that one skewed node has no effect. If
+/// only two nodes respond, uses the time closer to the current clock.
 pub(super) async fn keep(mut client: Client) {
     loop {
         let mut told = Vec::new();

@@ -1,4 +1,4 @@
-//! A lane's controller: brings the truck that is called up, and moves the barrier.
+//! A simulated lane controller: reports the arrival of called-up trucks and handles barrier orders.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use super::client::Client;
 use super::device::Device;
 use crate::history::{BarrierOrder, Moment};
 
-/// Port time that the truck of a container needs which the port did not announce.
+/// Travel time, in port time, for a container that is not in the port's plan.
 const STRANGER_TRAVEL_MS: u64 = 5 * 60 * 1000;
 
-/// The truck that was called last. It turns back when this is dropped.
+/// The most recently called truck. Dropping this value cancels its trip.
 #[derive(Default)]
 pub(super) struct Truck {
     called: Option<Called>,
@@ -23,7 +23,7 @@ pub(super) struct Truck {
 
 struct Called {
     equipment: EquipmentId,
-    /// It does not come, unless the port becomes calm or it is called again.
+    /// If set, the truck arrives only after the port becomes calm or the lane calls it again.
     stays_away: bool,
     drive: AbortOnDropHandle<()>,
 }
@@ -35,9 +35,10 @@ impl Called {
 }
 
 impl Truck {
-    /// This container is to come.
+    /// Handles a call-up by starting the truck's trip to the lane.
     pub(super) fn call(&mut self, device: &Arc<Device>, client: &mut Client, equipment: EquipmentId, to_lane: ToLane) {
-        // One that has come, and was sent away because it came late, drives up again when it is called again.
+        // Ignore the call-up only while the truck is en route. A truck that was turned away for being late must come
+        // back.
         if self
             .called
             .as_ref()
@@ -62,7 +63,7 @@ impl Truck {
             let time = shared.time().await;
             tokio::time::sleep(time.real_wait(travel_ms + nudge)).await;
             shared.counts().happened("arrived");
-            // Wherever it stood before: it is in one place.
+            // Replaces any earlier position: a container is at one lane at a time.
             shared.world().standing.insert(equipment.clone(), lane);
             for _ in 0..=u32::from(stammers) {
                 let equipment = equipment.clone();
@@ -77,7 +78,7 @@ impl Truck {
     }
 }
 
-/// Takes a barrier order, and obeys or refuses it; every one is put down.
+/// Obeys or refuses a barrier order, and records it in the history either way.
 pub(super) fn order(device: &Device, node: u64, order: ToDevice) {
     let ToDevice::Barrier {
         open,
@@ -89,7 +90,7 @@ pub(super) fn order(device: &Device, node: u64, order: ToDevice) {
     else {
         return;
     };
-    // Held until it is put down, so that the history has orders in the order in which they were judged.
+    // Hold the lock until the order is recorded, so that the history lists orders in the sequence they were checked.
     let mut memory = device.memory();
     let obeyed = {
         let mut world = device.shared.world();
@@ -121,7 +122,7 @@ pub(super) fn order(device: &Device, node: u64, order: ToDevice) {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+    #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
     use ed25519_dalek::SigningKey;
     use portcullis_domain::id::{DeviceId, LaneId};
@@ -132,7 +133,7 @@ mod tests {
     use super::super::{Misbehaviour, Nodes, Port, PortOptions};
     use super::*;
 
-    /// A port with this share of no-shows, in thousandths, and the controller of a lane.
+    /// Creates a port and a lane controller. `no_show` is the no-show rate in permille.
     fn lane(no_show: u32) -> (Port, Arc<Device>) {
         let misbehaviour = Misbehaviour {
             no_show,
@@ -151,7 +152,7 @@ mod tests {
         (port, device)
     }
 
-    /// Trucks that arrive when one is called each time the former had more than enough time, under this share of no-shows.
+    /// Calls up a truck `calls` times, with ample time for each trip, and returns the number of arrivals.
     async fn arrivals(calls: u32, no_show: u32) -> u32 {
         let (port, device) = lane(no_show);
         let mut client = Client::new(&port.shared, "controller-1");
@@ -161,7 +162,7 @@ mod tests {
         let equipment = port.shared.plan.visits()[0].equipment.clone();
         for _ in 0..calls {
             for _ in 0..2 {
-                // The lane repeats itself while the truck is on its way: that brings no second one.
+                // A repeated call-up while the truck is en route must not cause a second arrival.
                 truck.call(&device, &mut client, equipment.clone(), to_lane.clone());
             }
             tokio::time::sleep(std::time::Duration::from_secs(3600)).await;

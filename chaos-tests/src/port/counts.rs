@@ -1,4 +1,4 @@
-//! How much a port did: the odometer of a run.
+//! Counters for the workload's activity during a run.
 
 use std::collections::BTreeMap;
 
@@ -6,38 +6,38 @@ use serde::Serialize;
 
 use crate::write::Told;
 
-/// Calls by kind and answer, and what devices and watchers did.
+/// Counts of API calls and of device and watcher events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
-    /// By kind, then by answer: `applied`, `unknown`, or the reason of the refusal.
+    /// Keyed by request kind, then by outcome: `applied`, `unknown`, or the refusal reason.
     pub calls: BTreeMap<String, BTreeMap<String, u64>>,
-    /// What else happened: readings by how honest they were, attachments, orders, events.
+    /// Other events: passes by sensor fault, device attachments, barrier orders and watched events.
     pub events: BTreeMap<String, u64>,
 }
 
 impl Counts {
-    /// All calls of a kind.
+    /// Returns the number of calls of `kind`.
     pub fn of(&self, kind: &str) -> u64 {
         self.calls.get(kind).map_or(0, |answers| answers.values().sum())
     }
 
-    /// Calls of a kind that were applied.
+    /// Returns the number of calls of `kind` that were applied.
     pub fn applied(&self, kind: &str) -> u64 {
         self.answers(kind, "applied")
     }
 
-    /// Calls of a kind with this answer.
+    /// Returns the number of calls of `kind` that ended with `outcome`.
     pub fn answers(&self, kind: &str, answer: &str) -> u64 {
         let answers = self.calls.get(kind);
         answers.and_then(|answers| answers.get(answer)).copied().unwrap_or(0)
     }
 
-    /// How often something else happened.
+    /// Returns how often the named event occurred.
     pub fn event(&self, what: &str) -> u64 {
         self.events.get(what).copied().unwrap_or(0)
     }
 
-    /// All calls, and of these the ones that were answered one way or the other.
+    /// Returns the total number of calls, and the number with a known outcome.
     pub fn total(&self) -> (u64, u64) {
         let all = self.calls.values().flat_map(BTreeMap::iter);
         all.fold((0, 0), |(all, known), (answer, count)| {

@@ -1,4 +1,5 @@
-//! A device of a lane: attaches anywhere, is dropped, attaches elsewhere, sometimes twice at the same time.
+//! A simulated lane device. It attaches to a random node, disconnects and reattaches, and sometimes attaches twice at
+//! once.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,14 +23,12 @@ use super::client::Client;
 use super::shared::Shared;
 use super::{controller, sensor};
 
-/// A node that does not take a device by then is given up.
 const ATTACH_WITHIN: Duration = Duration::from_millis(2500);
-/// Messages that may wait for the socket.
+/// Maximum number of messages queued for the socket.
 const OUTBOX: usize = 64;
-/// A device tries again after so long.
 const AGAIN: Duration = Duration::from_millis(150);
 
-/// One device.
+/// A lane controller or sensor.
 pub(super) struct Device {
     pub(super) shared: Arc<Shared>,
     pub(super) id: DeviceId,
@@ -39,16 +38,16 @@ pub(super) struct Device {
     memory: Mutex<Memory>,
 }
 
-/// What a device remembers, however often it attaches.
+/// Device state that persists across attachments.
 #[derive(Default)]
 pub(super) struct Memory {
-    /// This start of the device.
+    /// Boot id, incremented on each simulated restart.
     pub(super) boot: u64,
-    /// The last reading of this start.
+    /// Sequence number of the last reading in this boot.
     pub(super) sequence: u64,
-    /// Which barrier orders it obeys.
+    /// Decides whether to obey a barrier order.
     pub(super) barrier: BarrierGuard,
-    /// Some readings of earlier passes.
+    /// Recent readings, retained for replay faults.
     pub(super) past: VecDeque<SignedReading>,
     attachments: u64,
 }
@@ -65,13 +64,13 @@ impl Device {
         }
     }
 
-    /// Attaches, and attaches again, for ever.
+    /// Attaches to the cluster and reattaches after every disconnect. Never returns.
     pub(super) async fn run(self: Arc<Self>) {
         let mut client = Client::new(&self.shared, self.id.as_str());
-        // Above that of any earlier start, also of an earlier run against the same cluster.
+        // The current time exceeds every earlier boot id, including those from a previous run against this cluster.
         self.memory().boot = self.shared.time().await.now().0;
         loop {
-            // No line holds for ever, and some hardly at all.
+            // Every connection is dropped eventually, and some after a few seconds.
             let stay = match client.misbehaves(|share| share.drop) {
                 true => client.rng.random_range(300..10_000),
                 false => client.rng.random_range(20_000..120_000),
@@ -99,7 +98,7 @@ impl Device {
         }
     }
 
-    /// One attachment at some node, until it ends.
+    /// Attaches to a random node and handles its messages until the stream ends.
     async fn attachment(self: &Arc<Self>) {
         let (boot, count) = {
             let mut memory = self.memory();
@@ -110,7 +109,7 @@ impl Device {
         let Some((mut node, channel)) = self.shared.nodes.any(&mut client.rng) else {
             return;
         };
-        // Every other time it wants no relay.
+        // Every other attachment asks for the lane's home node instead of a relay.
         let home_only = count % 2 == 0;
         let mut greeted = self.greet(channel, boot, home_only).await;
         if let Err(refused) = &greeted
@@ -132,7 +131,7 @@ impl Device {
         self.shared.counts().happened("detached");
     }
 
-    /// Says hello to a node. The status is its refusal, or that it does not answer.
+    /// Opens an attachment by sending `Hello`. Fails if the node refuses or does not respond.
     async fn greet(&self, channel: Channel, boot: u64, home_only: bool) -> Result<Attachment, Status> {
         let hello = Hello {
             lane: self.lane,
@@ -149,7 +148,7 @@ impl Device {
     }
 }
 
-/// What takes in the messages of one attachment. What it started ends with it.
+/// Handles the messages of one attachment. Dropping it aborts the tasks it spawned.
 struct Listener {
     device: Arc<Device>,
     client: Client,

@@ -1,4 +1,4 @@
-//! A terminal system that tries to get containers out of their selection: it amends them, or withdraws and announces them again.
+//! A terminal system that tries to evade selection by amending announcements, or by withdrawing and resubmitting them.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
@@ -15,7 +15,7 @@ use crate::write::Told;
 
 const SOURCE: &str = "tos-evader";
 
-/// Tries until the port is calm.
+/// Attempts evasions until the port is calm.
 pub(super) async fn run(mut client: Client) {
     use pb::Stage::{Held, Profiled, Queued, Released, UnderReview};
     let shared = client.shared.clone();
@@ -43,7 +43,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Declares another seal, and sometimes a country that no rule names.
+/// Changes the seal number, and sometimes sets a dispatch country that the targeting rules exempt.
 async fn amend(client: &mut Client, visit: &Visit, attempt: u64) {
     let mut manifest = encode_announcement(&visit.announcement).manifest.unwrap_or_default();
     manifest.seals = vec![format!("EV{attempt}")];

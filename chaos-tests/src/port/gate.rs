@@ -1,4 +1,4 @@
-//! The gate: reports the departure of containers that are free to go, and now and then of one that is not.
+//! A gate client that reports departures, occasionally for a container that is not allowed to leave.
 
 use portcullis_proto::v1 as pb;
 use rand::seq::IndexedRandom as _;
@@ -6,7 +6,7 @@ use rand::seq::IndexedRandom as _;
 use super::client::Client;
 use crate::history::Request;
 
-/// Reports departures for ever.
+/// Reports departures until the task is aborted.
 pub(super) async fn run(mut client: Client) {
     loop {
         client.pause(client.shared.options.pause).await;
@@ -17,7 +17,7 @@ pub(super) async fn run(mut client: Client) {
             world.announced.values().map(ToString::to_string).collect::<Vec<_>>()
         });
         report_one(&mut client, announced.as_ref().unwrap_or(&free)).await;
-        // Few of all announced containers wait for an officer at any moment, so the draw above rarely meets one.
+        // Few containers await an officer at any one time, so the random choice above rarely picks one.
         if client.misbehaves(|share| share.wrong_moment * 2) {
             let undecided = containers_at(&mut client, &[pb::Stage::UnderReview, pb::Stage::Held]).await;
             report_one(&mut client, &undecided).await;
@@ -36,7 +36,7 @@ async fn report_one(client: &mut Client, from: &[String]) {
     client.write(request).await;
 }
 
-/// The containers at these stages, as some node sees it.
+/// Queries a random node for the containers at the given stages.
 async fn containers_at(client: &mut Client, stages: &[pb::Stage]) -> Vec<String> {
     let cases = client.at_stages(stages).await;
     cases.into_iter().map(|one| one.equipment_id).collect()

@@ -1,4 +1,4 @@
-//! Image analysts, who read what they are allocated, and a senior officer, who settles their disagreements.
+//! Simulated image analysts who review their allocated images, and a senior officer who arbitrates disagreements.
 
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
@@ -10,7 +10,8 @@ use crate::write::Told;
 
 const SOURCE: &str = "reading-room";
 
-/// Reads until the port is calm. Now and then the analyst tries to skip an image, or signs off with it.
+/// Reviews images until the port is calm. Occasionally tries to skip an image, or goes off duty with one still
+/// allocated.
 pub(super) async fn run(mut client: Client) {
     let name = client.name.to_string();
     while !client.shared.is_calm() {

@@ -1,5 +1,5 @@
-//! A lane of installed equipment: a camera that names containers, and a weighbridge that does not. Trucks pass alone or close together,
-//! records arrive in any order, and some weighings are lost.
+//! Simulates a lane of installed equipment: a camera whose records have a container number, and a weighbridge whose
+//! records do not. Trucks pass alone or close together, records arrive in any order, and some weighings are lost.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ const WEIGHBRIDGE: &str = "installed-weighbridge";
 /// The port time between two convoys.
 const GAP_MS: u64 = 3 * 60 * 1000;
 
-/// Submits records until the port is calm. At `origin`, the port's clock showed the real time.
+/// Submits records until the port is calm. `origin` is the instant at which port time equalled real time.
 pub(super) async fn run(mut client: Client, origin: Timestamp) {
     let shared = client.shared.clone();
     for number in (0_u64..).take_while(|_| !shared.is_calm()) {

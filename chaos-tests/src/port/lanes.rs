@@ -1,4 +1,4 @@
-//! The port's lanes and the keys of their devices, made from the seed.
+//! Generates the port's lanes and device keys from the seed.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use rand::Rng;
 /// The terminal of the simulated port.
 pub(super) const TERMINAL: &str = "T1";
 
-/// A modality that the first policy does not require: what is wrong with its scans matters all the same.
+/// A modality that the initial policy does not require. Faults in its scans must still be handled.
 const UNREQUIRED: Modality = Modality::Trace;
 
-/// So many lanes, each with a controller, the sensors that every container has to pass, and one more.
+/// Generates `count` lanes and their device keys. Each has a controller, the required sensors and one optional sensor.
 pub(super) fn lanes(
     count: u32,
     rng: &mut impl Rng,

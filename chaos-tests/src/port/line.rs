@@ -1,4 +1,5 @@
-//! A shipping line: announces many containers in one batch, some of which others have announced, some twice in the batch.
+//! A shipping line that announces containers in batches. A batch may contain duplicates and already announced
+//! containers.
 
 use std::sync::Arc;
 
@@ -10,11 +11,10 @@ use super::client::{Client, is_known};
 use super::terminal::announcement;
 use crate::history::Request;
 
-/// A batch is sent so often until all of it is known.
+/// Maximum attempts to get a final outcome for every request in a batch.
 const TRIES: u32 = 20;
-/// What a line brings beside what the terminals announce.
+/// The line's additional traffic, as a fraction of the terminals' announcement rate.
 const SHARE: f64 = 0.15;
-/// Containers of a batch on average.
 const BATCH: f64 = 4.0;
 
 /// Sends batches until the port is calm.
@@ -35,7 +35,7 @@ pub(super) async fn run(mut client: Client) {
             let Some(visit) = shared.plan.visits().choose(&mut client.rng) else {
                 return;
             };
-            // They are there already.
+            // Backdate the start so that the container is ready immediately.
             let begin = Timestamp(now.0.saturating_sub(visit.ready_after_ms));
             requests.push(Arc::new(announcement(
                 &shared,
@@ -52,7 +52,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Sends a batch at one node after the other, always all of it, until each answer is known and final.
+/// Resends the whole batch to random nodes until every outcome is final, up to `MAX_ATTEMPTS` times.
 async fn insist(client: &mut Client, requests: &[Arc<Request>]) {
     for _ in 0..TRIES {
         let mut answers = Vec::new();

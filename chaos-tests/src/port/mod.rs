@@ -1,7 +1,7 @@
-//! A whole port as a workload: everybody who talks to the cluster, honest and not, until they are stopped.
+//! A workload that simulates all of a port's clients and devices, both well-behaved and faulty.
 //!
-//! It reaches nodes only through the channels it is given, waits only on tokio's clock, and draws only from its seed, so
-//! that it runs against real processes and in a simulation alike. One kind of client is one file.
+//! The workload uses only the channels it is given, tokio's clock and a seeded RNG, so it runs unchanged against real
+//! processes and in the deterministic simulation. Each kind of client has its own module.
 
 mod agency;
 mod analyst;
@@ -59,14 +59,14 @@ use self::shared::Shared;
 use crate::history::{History, Recorder, Request};
 use crate::write::Told;
 
-/// Terminal systems that announce containers.
+/// Number of terminal systems that announce containers.
 const TERMINALS: u32 = 2;
-/// A second reading takes two.
+/// A second reading of an image needs a second analyst.
 const IMAGE_ANALYSTS: u32 = 2;
-/// Of a thousand containers in a selective port, so that a short run has radiation alarms.
+/// Rate of nuclear threats in a selective port. High enough for a short run to see radiation alarms.
 const NUCLEAR_PERMILLE: u32 = 100;
 
-/// The clients of a port. They end when this is dropped.
+/// The port workload. Dropping it aborts all clients.
 pub struct Port {
     shared: Arc<Shared>,
     lanes: Vec<LaneSpec>,
@@ -76,15 +76,15 @@ pub struct Port {
 }
 
 impl Port {
-    /// A port in front of these nodes. Nothing runs yet.
+    /// Creates a workload for `nodes` without starting it.
     ///
     /// # Errors
-    /// If a name of the port cannot be one.
+    /// Fails if a generated terminal or device id is invalid.
     pub fn new(options: PortOptions, nodes: Nodes) -> anyhow::Result<Self> {
         let mut rng = ChaCha8Rng::seed_from_u64(options.seed);
-        let (lanes, keys) = lanes::lanes(options.lanes, &mut rng).context("making the port's lanes")?;
+        let (lanes, keys) = lanes::lanes(options.lanes, &mut rng).context("generating the port's lanes")?;
         let mut plan =
-            portcullis_simulator::PortOptions::for_terminal(lanes::TERMINAL).context("making the port's plan")?;
+            portcullis_simulator::PortOptions::for_terminal(lanes::TERMINAL).context("generating the port's plan")?;
         plan.arrivals = Arrivals::Poisson {
             per_hour: (options.per_minute * 60.0).round().max(1.0) as u32,
         };
@@ -103,17 +103,18 @@ impl Port {
         })
     }
 
-    /// The lanes with their devices, for the configuration that founds the cluster.
+    /// Returns the lanes and their devices, for the cluster's bootstrap configuration.
     pub fn lanes(&self) -> Vec<LaneSpec> {
         self.lanes.clone()
     }
 
-    /// Adds a lane of installed equipment before the start. At `origin`, the port's clock must have shown the real time.
+    /// Adds a lane of installed equipment. Call this before `start`. Port time must have equalled real time at
+    /// `origin`.
     pub fn add_installed_lane(&mut self, origin: Timestamp) {
         self.installed_lane = Some(origin);
     }
 
-    /// Starts all clients, in the runtime that this is called in. They wait until a node tells them the port's time.
+    /// Spawns all clients on the current runtime. They wait until the port clock has been synchronised with a node.
     pub fn start(&mut self) {
         let shared = self.shared.clone();
         let client = |name: String| Client::new(&shared, name);
@@ -166,32 +167,31 @@ impl Port {
         }
     }
 
-    /// Ends misbehaviour and announcements. Closed lanes are opened, drained nodes put back; everything that is open can be
-    /// concluded from now on, and officers decide what waits for them.
+    /// Winds the workload down: stops misbehaviour and new announcements, reopens closed lanes and undrains nodes. All
+    /// open inspections can then be concluded, and officers decide the remaining cases.
     pub fn calm(&self) {
         self.shared.calm.send_replace(true);
     }
 
-    /// Whether the operator and the analyst act. An operator who does not still opens lanes and nodes that were taken out of
-    /// service.
+    /// Enables or disables the operator and the analyst. A disabled operator still reopens lanes and undrains nodes.
     pub fn operators(&self, act: bool) {
         self.shared.operators.store(act, Ordering::Relaxed);
     }
 
-    /// What was done so far.
+    /// Returns a snapshot of the activity counters.
     pub fn counts(&self) -> Counts {
         self.shared.counts().clone()
     }
 
-    /// Inspections whose announcement was acknowledged and that no watcher has seen concluded, withdrawn or decided on
-    /// documents, ascending.
+    /// Returns the open inspections in ascending order. An inspection is open from its acknowledged announcement until
+    /// a watcher sees it concluded, withdrawn or decided on documents.
     pub fn open(&self) -> Vec<u64> {
         let world = self.shared.world();
         let open = world.announced.keys().filter(|no| world.is_open(**no));
         open.copied().collect()
     }
 
-    /// What the nodes say about those that are open: where each of them stands, in a line.
+    /// Queries the cluster and returns a one-line status for each open inspection.
     pub async fn open_cases(&self) -> Vec<String> {
         let mut asking = Client::new(&self.shared, "open-cases");
         let mut cases = Vec::new();
@@ -213,28 +213,29 @@ impl Port {
                     case.passes,
                     case.ready_at_ms
                 ),
-                None => format!("{inspection}: no node says"),
+                None => format!("{inspection}: no node returned its status"),
             });
         }
         cases
     }
 
-    /// Nothing is open, and no announcement is under way that could open something. Once the port is calm it stays so.
+    /// Returns true if no inspection is open and no announcement is in flight. Once true for a calm port, it stays
+    /// true.
     pub fn is_settled(&self) -> bool {
         self.shared.asked() == 0 && self.open().is_empty()
     }
 
-    /// What was put down so far: a copy for checks while the port runs.
+    /// Returns a copy of the history so far, for checks while the workload runs.
     pub fn history(&self) -> History {
         self.shared.recorder.history()
     }
 
-    /// Where the history is put down, for what else happens to the cluster.
+    /// Returns the history recorder, so that callers can record other cluster events.
     pub fn recorder(&self) -> Recorder {
         self.shared.recorder.clone()
     }
 
-    /// Stops all clients, and returns what they saw. Calls under way stay unknown.
+    /// Stops all clients and returns the history. Calls still in flight have an unknown outcome.
     pub async fn stop(mut self) -> History {
         self.clients.shutdown().await;
         self.shared.recorder.take()
@@ -243,7 +244,7 @@ impl Port {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+    #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
     use std::time::Duration;
 
@@ -265,7 +266,7 @@ mod tests {
     #[test]
     fn a_port_is_made_of_its_seed() {
         assert_eq!(port(1).lanes(), port(1).lanes());
-        assert_ne!(port(1).lanes(), port(2).lanes(), "keys are drawn");
+        assert_ne!(port(1).lanes(), port(2).lanes(), "keys depend on the seed");
         assert_eq!(port(1).shared.plan.visits(), port(1).shared.plan.visits());
     }
 
@@ -277,7 +278,7 @@ mod tests {
         };
         let (one, same, other) = (port(1), port(1), port(2));
         draws(&same, "officer-0");
-        assert_eq!(draws(&one, "gate"), draws(&same, "gate"), "the officer moved nothing");
+        assert_eq!(draws(&one, "gate"), draws(&same, "gate"), "client RNGs are independent");
         assert_ne!(draws(&one, "gate"), draws(&one, "officer-0"));
         assert_ne!(draws(&one, "gate"), draws(&other, "gate"));
     }
@@ -299,7 +300,7 @@ mod tests {
         let mut world = port.shared.world();
         world.standing.insert(equipment.clone(), LaneId(1));
         world.standing.insert(equipment.clone(), LaneId(2));
-        assert!(!world.leave(&equipment, LaneId(1)), "it has driven to another lane");
+        assert!(!world.leave(&equipment, LaneId(1)), "the container moved to lane 2");
         assert!(world.leave(&equipment, LaneId(2)));
         assert!(!world.leave(&equipment, LaneId(2)));
     }

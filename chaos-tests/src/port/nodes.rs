@@ -1,4 +1,4 @@
-//! The nodes that clients reach: a list that may grow and shrink while they run.
+//! The set of nodes that clients connect to. It can change while they run.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,32 +12,32 @@ use tonic::transport::Channel;
 pub struct Nodes(Arc<Mutex<BTreeMap<u64, Channel>>>);
 
 impl Nodes {
-    /// These nodes.
+    /// Creates the list from node ids and their channels.
     pub fn new(nodes: impl IntoIterator<Item = (u64, Channel)>) -> Self {
         Self(Arc::new(Mutex::new(nodes.into_iter().collect())))
     }
 
-    /// From now on this node is asked, too; a known one is reached through the new channel.
+    /// Adds a node, or replaces its channel if it is already listed.
     pub fn add(&self, id: u64, channel: Channel) {
         self.nodes().insert(id, channel);
     }
 
-    /// From now on nobody asks this node. Calls under way go on.
+    /// Removes a node. Calls in flight are unaffected.
     pub fn remove(&self, id: u64) {
         self.nodes().remove(&id);
     }
 
-    /// All ids, ascending.
+    /// Returns all node ids in ascending order.
     pub fn ids(&self) -> Vec<u64> {
         self.nodes().keys().copied().collect()
     }
 
-    /// The channel to a node, if it is on the list.
+    /// Returns the channel to a node, if it is listed.
     pub fn channel(&self, id: u64) -> Option<Channel> {
         self.nodes().get(&id).cloned()
     }
 
-    /// Any node; none if the list is empty.
+    /// Returns a random node, or `None` if the list is empty.
     pub fn any(&self, rng: &mut impl Rng) -> Option<(u64, Channel)> {
         let nodes = self.nodes();
         let (id, channel) = nodes.iter().choose(rng)?;

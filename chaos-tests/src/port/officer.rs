@@ -1,4 +1,5 @@
-//! Officers: decide about what is under review or held, alone, together, and now and then where there is nothing to decide.
+//! Simulated officers who rule on cases that are under review or held. They sometimes race a colleague, or rule on a
+//! case at the wrong stage.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use rand::seq::IndexedRandom as _;
 use super::client::Client;
 use crate::history::Request;
 
-/// Decides for ever.
+/// Submits rulings until the task is aborted.
 pub(super) async fn run(mut client: Client) {
     let mut colleague = Client::new(&client.shared, format!("{}-colleague", client.name));
     loop {
@@ -20,7 +21,7 @@ pub(super) async fn run(mut client: Client) {
         let ruling = ruling(&mut client, stage);
         let request = adjudication(&mut client, inspection, ruling);
         if client.misbehaves(|share| share.together) {
-            // A colleague has the same case open and thinks otherwise, or the same.
+            // A colleague rules on the same case concurrently, possibly with a different result.
             let other = self::ruling(&mut client, stage);
             let theirs = adjudication(&mut colleague, inspection, other);
             tokio::join!(client.insist(&request), colleague.insist(&theirs));
@@ -33,7 +34,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// A case to decide. Sometimes one that is not ripe, or is long over.
+/// Picks a case to rule on. Sometimes picks one that is not ready yet or is already closed.
 async fn choose(client: &mut Client) -> Option<(u64, pb::Stage)> {
     if client.misbehaves(|share| share.wrong_moment) {
         let announced: Vec<u64> = client.shared.world().announced.keys().copied().collect();

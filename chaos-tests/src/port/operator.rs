@@ -1,4 +1,5 @@
-//! The operator: closes, opens and changes lanes while they work, takes nodes out of service, moves leadership, makes room on disks.
+//! A simulated operator who closes, opens and redefines busy lanes, drains nodes, transfers leadership and sets
+//! retention rules.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,18 +14,18 @@ use super::client::{Client, is_final};
 use crate::history::Request;
 use crate::write::Told;
 
-/// What the operator has done and will undo.
+/// Lanes and nodes that the operator has yet to return to service.
 #[derive(Default)]
 struct Undone {
     closed: BTreeSet<LaneId>,
     drained: BTreeSet<u64>,
 }
 
-/// Operates for ever. Once the port is calm, everything is opened and put back into service, and stays so.
+/// Performs random operations until aborted. Once the port is calm, only returns lanes and nodes to service.
 pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
     let mut undone = Undone::default();
     if client.shared.options.archive {
-        // Refused until the new cluster follows the newest rules.
+        // Refused until the new cluster has activated the latest cluster version.
         while !matches!(set_retention(&mut client).await, Told::Applied(_)) {
             client.pause(client.shared.options.pause).await;
         }
@@ -39,7 +40,7 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
             return;
         };
         match client.rng.random_range(0..6) {
-            // One lane at a time, so that the port goes on.
+            // Close at most one lane, so that the port keeps making progress.
             0 if undone.closed.is_empty() && lanes.len() > 1 => {
                 undone.closed.insert(lane.id);
                 act(&mut client, |context| close(lane.id, context)).await;
@@ -70,7 +71,7 @@ pub(super) async fn run(mut client: Client, lanes: Vec<LaneSpec>) {
     }
 }
 
-/// Another usual time. A lane that has a container refuses it.
+/// Changes the lane's usual pass duration. Refused while a container is in the lane.
 async fn redefine(client: &mut Client, lane: &LaneSpec) {
     let spec = LaneSpec {
         usual_pass_s: client.rng.random_range(80..120),
@@ -83,7 +84,7 @@ async fn redefine(client: &mut Client, lane: &LaneSpec) {
     .await;
 }
 
-/// Disks are never as free as the operator wants them.
+/// Sets a free-space target that the disks never meet, which keeps retention active.
 async fn set_retention(client: &mut Client) -> Told {
     let rules = pb::Retention {
         free_percent: Some(50),
@@ -126,7 +127,7 @@ async fn restore(client: &mut Client, undone: &mut Undone) {
     }
 }
 
-/// Done, or refused for good: a node may have left meanwhile.
+/// Returns true if the request was applied or permanently refused, for example because the node has left.
 fn settled(told: &Told) -> bool {
     match told {
         Told::Applied(_) => true,

@@ -1,4 +1,4 @@
-//! What a port is like: how large, how busy, how honest.
+//! Configures the size, load and misbehaviour of the port workload.
 
 use std::time::Duration;
 
@@ -7,66 +7,66 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::history::Misdeed;
 
-/// What a port is like. The defaults are busy and moderately hostile.
+/// Workload configuration. The defaults give a busy port with moderate misbehaviour.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PortOptions {
-    /// Everything that is drawn comes from here.
+    /// Seed for all random choices.
     pub seed: u64,
-    /// Lanes with all devices, from 1.
+    /// Number of fully equipped lanes, numbered from 1.
     pub lanes: u32,
-    /// Containers that are announced in a minute of port time, on average.
+    /// Mean number of containers announced per minute of port time.
     pub per_minute: f64,
-    /// So many different containers come, then the first ones come again.
+    /// Number of distinct containers. After the last, the sequence repeats.
     pub containers: u32,
-    /// The deadline of every call, real time.
+    /// Timeout for each call, in real time.
     pub call: Duration,
-    /// Between two calls of an officer, reader or gate, real time, on average.
+    /// Mean real time between two calls by an officer, reader or gate.
     pub pause: Duration,
-    /// Between two acts of the operator, real time, on average.
+    /// Mean real time between two operator actions.
     pub operator_pause: Duration,
-    /// Readers; they call one after the other.
+    /// Number of read clients. Each makes one call at a time.
     pub readers: u32,
-    /// Officers. Two are needed for them to meet at the same container.
+    /// Number of officers. At least two are needed for them to race on a container.
     pub officers: u32,
-    /// Clients that follow all events.
+    /// Number of clients that watch the event stream.
     pub watchers: u32,
-    /// Disks are short, and the operator has readings moved to an archive or deleted for it.
+    /// Simulates low disk space: the operator sets retention rules that archive or delete readings.
     pub archive: bool,
-    /// Containers are selected, put on hold and examined, and a terminal and an officer try to get them out of that. Documents,
-    /// agencies and the yard open the entries of the release gate.
+    /// Enables selection, holds and examinations, along with a terminal and an officer that try to evade them.
+    /// Documents, agencies and yard events also trigger the release conditions.
     pub selective: bool,
-    /// A selective port also has a watch list.
+    /// Adds a watch list. Requires `selective`.
     pub watch_list: bool,
-    /// A selective port's scanner delivers images, and analysts read them.
+    /// Makes a selective port's scanner deliver images, and adds analysts to review them.
     pub image_review: bool,
     /// The analyst runs candidate policies in shadow and as canaries.
     pub rollouts: bool,
-    /// What clients and devices do wrong.
+    /// Fault rates for clients and devices.
     pub misbehaviour: Misbehaviour,
-    /// Request ids are numbered from here. A port that comes to a cluster after another one needs higher ones.
+    /// First request id. Must exceed the ids used by any earlier workload on the same cluster.
     pub first_request: u64,
 }
 
-/// How often something is done wrong, thousandths.
+/// Rates of client and device faults, in permille.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Misbehaviour {
-    /// A pass of a sensor goes wrong in one of these ways; the order is that of [`Misdeed::ALL`].
+    /// Rate of each sensor fault per pass, in the order of [`Misdeed::ALL`].
     pub misdeeds: [u32; 9],
-    /// A called-up truck never comes.
+    /// A called-up truck does not arrive.
     pub no_show: u32,
-    /// An attachment of a device lasts only seconds. Others last up to minutes.
+    /// A device disconnects after seconds instead of staying attached for up to two minutes.
     pub drop: u32,
     /// A device attaches twice at the same time.
     pub twice: u32,
-    /// A request is repeated, soon or late.
+    /// A request is resent, immediately or much later.
     pub repeat: u32,
-    /// A request id is used for another body.
+    /// A request id is reused with a different body.
     pub reuse: u32,
     /// Two terminal systems announce the same container.
     pub both: u32,
-    /// Two officers judge the same container at the same time.
+    /// Two officers rule on the same container concurrently.
     pub together: u32,
-    /// Somebody asks at the wrong moment.
+    /// A client sends a request that is invalid at the current stage.
     pub wrong_moment: u32,
 }
 
@@ -111,7 +111,7 @@ impl Default for Misbehaviour {
 }
 
 impl Misbehaviour {
-    /// Everybody does what is right.
+    /// No faults.
     pub const NONE: Self = Self {
         misdeeds: [0; 9],
         no_show: 0,
@@ -124,7 +124,7 @@ impl Misbehaviour {
         wrong_moment: 0,
     };
 
-    /// The misdeed that a draw below a thousand stands for, if any.
+    /// Maps a random value in `0..1000` to a sensor fault, if any.
     pub(super) fn misdeed(&self, mut draw: u32) -> Option<Misdeed> {
         for (kind, share) in Misdeed::ALL.into_iter().zip(self.misdeeds) {
             if draw < share {
@@ -137,10 +137,10 @@ impl Misbehaviour {
 }
 
 impl PortOptions {
-    /// A port of which everything is drawn: one to six lanes, quiet to overloaded, honest to hostile.
+    /// Generates random options from `seed`: one to six lanes, light load to overload, and varying fault rates.
     pub fn drawn(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        // Of its own stream, so that what is drawn here is not drawn again by a client.
+        // Use a separate stream, so that no client sees the same random values.
         rng.set_stream(u64::MAX);
         let lanes = rng.random_range(1..=6);
         let usual = Misbehaviour::default();

@@ -1,4 +1,4 @@
-//! The documents of a selective port: vessel calls, shared bills, and one flaw for six containers in ten.
+//! Generates a selective port's documents: vessel calls and shared bills. Six in ten containers get a flaw.
 
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
@@ -6,7 +6,8 @@ use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest};
 use portcullis_domain::routing::{Bill, BillNo, Direction, Routing, VesselCall};
 use portcullis_simulator::Visit;
 
-/// What opens an entry of the release gate for a container. Each has at most one, so that no entry hides another.
+/// A document problem that triggers a release condition. A container has at most one, so that conditions cannot mask
+/// each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flaw {
     OtherPort,
@@ -14,7 +15,7 @@ pub(super) enum Flaw {
     LateManifest,
     ContradictingPlan,
     Listed,
-    /// It is an export, whose gate-in comes late.
+    /// An export whose gate-in is reported late.
     Export,
 }
 
@@ -30,7 +31,8 @@ pub(super) fn flaw(visit: &Visit) -> Option<Flaw> {
     }
 }
 
-/// Containers without a flaw share bills. Those of one bill come far apart, so that a find precedes some of them.
+/// Returns the bill number. Containers without a flaw share bills. Those on one bill arrive far apart, so that some
+/// arrive after a find on that bill.
 pub(super) fn bill(visit: &Visit) -> String {
     match flaw(visit) {
         Some(_) => format!("OWN{}", visit.index),
@@ -38,7 +40,7 @@ pub(super) fn bill(visit: &Visit) -> String {
     }
 }
 
-/// Adds the call, the bill and the flaw to an announcement.
+/// Adds the vessel call, the bill and the flaw to an announcement.
 pub(super) fn complete(announcement: &mut Announcement, visit: &Visit) {
     let mut manifest = Manifest::clone(&announcement.manifest);
     let bill = BillNo::new(&bill(visit)).map(|number| Bill { number, house: false });
@@ -66,7 +68,8 @@ pub(super) fn complete(announcement: &mut Announcement, visit: &Visit) {
     }
 }
 
-/// Gives a container that returns another voyage and reference: with the old ones, it would be filed with its ended visit.
+/// Gives a returning container a new voyage and document reference. Otherwise the announcement would be matched to its
+/// ended visit.
 pub(super) fn renumber(manifest: &mut Manifest, earlier_visits: usize) {
     for call in manifest
         .routing
@@ -81,7 +84,7 @@ pub(super) fn renumber(manifest: &mut Manifest, earlier_visits: usize) {
     }
 }
 
-/// The stowage plan that precedes a manifest, if one does. A contradicting one has explosives.
+/// Returns the stowage plan to send before the manifest, if any. A contradicting plan declares explosives.
 pub(super) fn plan(announcement: &Announcement, visit: &Visit) -> Option<Announcement> {
     let goods = match flaw(visit)? {
         Flaw::LateManifest => Vec::new(),

@@ -1,4 +1,5 @@
-//! Readers: ask for containers, lanes, the policy, the log and the cluster at any node, with every consistency.
+//! Read clients that query inspections, lanes, the policy, the log and cluster status on random nodes, at every
+//! consistency level.
 
 use portcullis_proto::v1 as pb;
 use rand::RngExt as _;
@@ -7,10 +8,10 @@ use rand::seq::IndexedRandom as _;
 use super::client::Client;
 use crate::history::Request;
 
-/// Of the containers that are known, the newest so many are read: those that change.
+/// Reads target this many of the newest inspections, because those are still changing.
 const NEWEST: usize = 40;
 
-/// Reads for ever.
+/// Sends read requests until the task is aborted.
 pub(super) async fn run(mut client: Client) {
     loop {
         let wait = client.shared.options.pause;
@@ -44,7 +45,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// A container by its id or by the number of its inspection; sometimes one that was never announced.
+/// Builds a lookup by container id or inspection number, sometimes for a container that was never announced.
 fn container(client: &mut Client, consistency: i32) -> Option<Request> {
     use pb::get_inspection_request::Target;
     let target = if client.rng.random_range(0..12) == 0 {

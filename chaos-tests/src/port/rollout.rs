@@ -1,4 +1,4 @@
-//! The analyst's trial of a candidate policy: in shadow, or as a canary whose hold rate may leave its band.
+//! Rolls out candidate policies, in shadow mode or as a canary whose hold rate may fall outside the allowed band.
 
 use portcullis_proto::v1 as pb;
 use portcullis_wire::policy::decode_policy;
@@ -7,7 +7,7 @@ use rand::RngExt as _;
 use super::client::Client;
 use crate::history::Request;
 
-/// Ends the last run and starts another, with a far stricter or a far more lenient variant of a policy.
+/// Stops the current rollout and starts a new one with a much stricter or much more lenient variant of `policy`.
 pub(super) async fn try_out(client: &mut Client, mut policy: pb::Policy) {
     let lenient = client.rng.random_ratio(2, 3);
     for family in &mut policy.families {

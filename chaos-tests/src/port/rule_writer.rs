@@ -1,4 +1,4 @@
-//! An analyst who adds and retires targeting rules, which select containers again at every stage.
+//! A simulated analyst who adds and retires targeting rules, which triggers reselection of containers at every stage.
 
 use std::collections::VecDeque;
 
@@ -41,7 +41,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// A rule that matches about a tenth of the containers, unless an amendment names another country.
+/// Builds a rule that matches about a tenth of the containers, except those amended to dispatch country `NO`.
 fn rule(client: &mut Client, number: u32) -> pb::RuleDefinition {
     let rng = &mut client.rng;
     let digit = rng.random_range(0..10);

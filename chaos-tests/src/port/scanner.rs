@@ -1,5 +1,5 @@
-//! An installed scanner, which reports containers that are already decided. To keep runs fast, its records have an image only
-//! where analysts read it, and a small one.
+//! A simulated installed scanner that submits scans of already decided containers. To keep runs fast, images are small
+//! and are included only if image review is enabled.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::Stage::{Released, UnderReview};
@@ -13,7 +13,7 @@ use crate::history::Request;
 use crate::write::Told;
 
 const NAME: &str = "scanner";
-/// Before every departure, so that a late record finds its ended visit.
+/// Earlier than every departure, so that a late record is matched to its ended visit.
 const CAPTURED_AT_MS: u64 = 100_000_000_000;
 
 /// Submits scans, some of them with a vendor's alarm, until the port is calm.
@@ -71,7 +71,8 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// An even load in open beam, as a PGM file. Its noise tells it from a copy.
+/// Generates a PGM image of a uniform load surrounded by open beam. Random noise keeps it from being flagged as a
+/// duplicate.
 fn image(client: &mut Client) -> Vec<u8> {
     let (width, height) = (256, 80);
     let mut file = format!("P5\n{width} {height}\n255\n").into_bytes();

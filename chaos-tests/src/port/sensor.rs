@@ -1,4 +1,4 @@
-//! A sensor: measures a pass honestly, or does one of the things that a broken or wicked one does.
+//! A simulated sensor that either measures a pass correctly or injects a fault, as a broken or malicious device would.
 
 use std::sync::Arc;
 
@@ -17,14 +17,13 @@ use super::client::Client;
 use super::device::Device;
 use crate::history::{Misdeed, Moment, Wrong};
 
-/// Readings of earlier passes that are kept to be replayed.
+/// Number of earlier readings retained for replay faults.
 const KEPT: usize = 16;
-/// How often a flood repeats a reading.
 const FLOOD: u32 = 300;
-/// How far a wrong clock is off, milliseconds of the port: more than any reading may be, and less than makes evidence too old.
+/// Injected clock skew, in port time. Exceeds the skew allowed for a reading, but not the maximum age of evidence.
 const OFF_MS: u64 = 6 * 3600 * 1000;
 
-/// What is measured.
+/// Identifies the pass and modality to measure.
 #[derive(Debug, Clone)]
 pub(super) struct About {
     pub(super) modality: Modality,
@@ -33,7 +32,7 @@ pub(super) struct About {
     pub(super) pass: PassNo,
 }
 
-/// The pass that an attached sensor measures. It ends when this is dropped.
+/// Runs the scans of an attached sensor. Dropping it aborts the current scan.
 #[derive(Default)]
 pub(super) struct Measuring {
     now: Option<(InspectionNo, PassNo, AbortHandle)>,
@@ -41,7 +40,7 @@ pub(super) struct Measuring {
 }
 
 impl Measuring {
-    /// The pass has started.
+    /// Starts measuring a pass, aborting the previous one.
     pub(super) fn start(&mut self, device: &Arc<Device>, client: &mut Client, about: About, to_lane: ToLane) {
         if let Some((_, _, former)) = self.now.take() {
             former.abort();
@@ -62,7 +61,6 @@ impl Measuring {
             about,
             misdeed,
             all: misdeed.is_some_and(can_spoil_all) && draw % 2 == 0,
-            // Where in the pass it happens.
             at: client.rng.random_range(1..6),
             to_lane,
         };
@@ -70,7 +68,7 @@ impl Measuring {
         self.now = Some((inspection, pass, task));
     }
 
-    /// Enough is known, or the pass broke off.
+    /// Stops measuring, because the lane has enough evidence or aborted the pass.
     pub(super) fn stop(&mut self, inspection: InspectionNo, to_lane: &ToLane) {
         if let Some((inspection, pass, task)) = self.now.take_if(|now| now.0 == inspection) {
             task.abort();
@@ -82,12 +80,12 @@ impl Measuring {
     }
 }
 
-/// One pass of one sensor.
+/// Sends one sensor's readings for one pass.
 struct Work {
     device: Arc<Device>,
     about: About,
     misdeed: Option<Misdeed>,
-    /// It happens to every reading of the pass.
+    /// Whether the fault affects every reading, rather than only the one at `fault_position`.
     all: bool,
     at: u32,
     to_lane: ToLane,
@@ -110,7 +108,7 @@ impl Work {
             for (number, (sample, content)) in (1..).zip(shared.source.readings(self.about.modality, visit)) {
                 let due = begun + time.real_wait(ReadingSource::captured_after_ms(sample));
                 tokio::time::sleep_until(due).await;
-                // Scale and camera have one reading only: whatever goes wrong there goes wrong with that.
+                // The weighbridge and camera send a single reading, so any fault applies to that reading.
                 let single = matches!(self.about.modality, Modality::Weighbridge | Modality::Ocr);
                 let here = self.all || single || number == self.at;
                 if !self.read(sample, content, here, number == 1).await {
@@ -121,7 +119,7 @@ impl Work {
         self.end().await;
     }
 
-    /// One reading; false when nobody listens any more.
+    /// Sends one reading. Returns false if the connection to the lane is closed.
     async fn read(&self, sample: SampleNo, content: ReadingContent, here: bool, first: bool) -> bool {
         let misdeed = self.misdeed.filter(|_| here);
         let device = &self.device;
@@ -166,7 +164,7 @@ impl Work {
                 forge(&mut signed);
                 self.put_down(sequence);
             }
-            // Before the first reading of a pass nothing is missing.
+            // Skipped sequence numbers before the first reading of a pass do not count as a gap.
             Some(Misdeed::Gap) if !first => self.put_down(sequence - 1),
             Some(Misdeed::Replay) => {
                 self.put_down(sequence);
@@ -199,7 +197,7 @@ impl Work {
         true
     }
 
-    /// Sends a reading of a scan that is spoiled as a whole; what its header has to do with that was done.
+    /// Sends a reading of a pass in which every reading is faulty. The caller has already applied header faults.
     async fn spoil(&self, mut signed: SignedReading, background: bool, sample: SampleNo) -> bool {
         match self.misdeed {
             Some(Misdeed::Forge) => forge(&mut signed),
@@ -212,7 +210,8 @@ impl Work {
             _ => {}
         }
         let said = self.to_lane.say(FromDevice::Reading(signed)).await;
-        // Once the lane will hear it before the end of the pass: a pass that ends before that has no such scan.
+        // Record the fault only once a faulty sample is queued ahead of the end of the pass. A pass that ends earlier
+        // is unaffected.
         if said && !background && sample == SampleNo(1) {
             self.put_down(0);
         }

@@ -1,4 +1,4 @@
-//! What all clients of a port share.
+//! State shared by all clients of the port workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -18,7 +18,6 @@ use super::options::PortOptions;
 use crate::history::{Recorder, Request, submit};
 use crate::write::Told;
 
-/// What all clients share.
 pub(super) struct Shared {
     pub(super) options: PortOptions,
     pub(super) nodes: Nodes,
@@ -33,7 +32,7 @@ pub(super) struct Shared {
     world: Mutex<World>,
 }
 
-/// An announcement that is under way.
+/// Counts an announcement as in flight until dropped.
 pub(super) struct Asking(Arc<Shared>);
 
 impl Drop for Asking {
@@ -42,18 +41,19 @@ impl Drop for Asking {
     }
 }
 
-/// What the port's own systems know of its containers.
+/// The clients' view of the state of each container.
 #[derive(Debug, Default)]
 pub(super) struct World {
     /// Inspections whose announcement was acknowledged.
     pub(super) announced: BTreeMap<u64, EquipmentId>,
     /// Inspections that watchers saw concluded, withdrawn or closed.
     pub(super) concluded: BTreeSet<u64>,
-    /// The visits of each container that watchers saw end.
+    /// For each container, the inspections whose visit a watcher saw end.
     pub(super) ended: BTreeMap<String, BTreeSet<u64>>,
-    /// Whether an inspection is decided without a lane, and as of which entry. An amendment or a rule can undo that.
+    /// For each inspection, the latest known log entry and whether it left the inspection decided without a scan. An
+    /// amendment or a rule can undo that decision.
     on_documents: BTreeMap<u64, (u64, bool)>,
-    /// Before which lane each container stands that has arrived somewhere and was not sent on.
+    /// The lane at which each arrived container is currently waiting.
     pub(super) standing: BTreeMap<EquipmentId, LaneId>,
 }
 
@@ -64,14 +64,14 @@ impl World {
         !decided && !self.concluded.contains(&inspection)
     }
 
-    /// Takes in the stage that an entry gave an inspection, unless a later one is known.
+    /// Records an inspection's stage as of log entry `entry`, unless a later entry was already recorded.
     pub(super) fn staged(&mut self, inspection: u64, entry: u64, stage: &str) {
         let decided = matches!(stage, "released" | "under_review" | "held");
         let known = self.on_documents.entry(inspection).or_default();
         *known = (entry, decided).max(*known);
     }
 
-    /// A container drives on from a lane; false if it does not stand there.
+    /// Removes a container from `lane`. Returns false if it was not there.
     pub(super) fn leave(&mut self, equipment: &EquipmentId, lane: LaneId) -> bool {
         let stands = self.standing.get(equipment) == Some(&lane);
         if stands {
@@ -98,7 +98,7 @@ impl Shared {
         }
     }
 
-    /// Asks a node, once, and puts it down.
+    /// Sends a request to `node` without retrying, and records the call in the history.
     pub(super) async fn ask(&self, client: &Arc<str>, node: u64, request: &Arc<Request>) -> Told {
         let Some(channel) = self.nodes.channel(node) else {
             return Told::Unknown;
@@ -111,7 +111,7 @@ impl Shared {
         told
     }
 
-    /// Sends writes to a node as one batch, and puts down each of them.
+    /// Sends writes to `node` as one batch, and records each in the history.
     pub(super) async fn submit(&self, client: &Arc<str>, node: u64, requests: &[Arc<Request>]) -> Vec<Told> {
         let Some(channel) = self.nodes.channel(node) else {
             return Vec::new();
@@ -128,7 +128,7 @@ impl Shared {
         answers
     }
 
-    /// Counts an answer; one to an announcement names an inspection that is to be concluded.
+    /// Counts the outcome, and tracks any inspection that an announcement opened or an amendment reopened.
     fn learn(&self, request: &Request, told: &Told) {
         self.counts().answered(request.kind(), told);
         if let (Request::Announce(asked), Told::Applied(bytes)) = (request, told)
@@ -147,39 +147,37 @@ impl Shared {
         }
     }
 
-    /// Misbehaviour is over.
+    /// Returns true once the workload is winding down and clients have stopped misbehaving.
     pub(super) fn is_calm(&self) -> bool {
         *self.calm.borrow()
     }
 
-    /// Waits until nobody misbehaves any more.
+    /// Waits until `is_calm` is true.
     pub(super) async fn becomes_calm(&self) {
-        // The sender lives as long as this does, so this cannot fail.
+        // Cannot fail, because `self` owns the sender.
         let _ = self.calm.subscribe().wait_for(|calm| *calm).await;
     }
 
-    /// An announcement is under way until this is dropped.
+    /// Counts an announcement as in flight until the returned guard is dropped.
     pub(super) fn asking(self: &Arc<Self>) -> Asking {
         self.asking.fetch_add(1, Ordering::SeqCst);
         Asking(self.clone())
     }
 
-    /// Announcements whose answer is not known yet.
     pub(super) fn asked(&self) -> usize {
         self.asking.load(Ordering::SeqCst)
     }
 
-    /// Operators may act.
     pub(super) fn operators_act(&self) -> bool {
         self.operators.load(Ordering::Relaxed)
     }
 
-    /// The port's clock, once it is set.
+    /// Returns the port clock, waiting for its first synchronisation if necessary.
     pub(super) async fn time(&self) -> PortTime {
         let mut clock = self.clock.subscribe();
         match clock.wait_for(Option::is_some).await.map(|time| *time) {
             Ok(Some(time)) => time,
-            // The sender lives as long as we do, and the wait was for a time.
+            // Unreachable: `self` owns the sender, and the wait ends only on `Some`.
             _ => std::future::pending().await,
         }
     }

@@ -1,4 +1,5 @@
-//! An officer who holds, refers and examines containers, and tries to undo selections and holds alone before asking a colleague.
+//! A simulated officer who holds, refers and examines containers, and tries to bypass four-eyes approval when undoing
+//! selections and holds.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::Stage::{Assigned, Held, InPass, Profiled, Queued, Released, Seized, UnderReview};
@@ -15,7 +16,7 @@ const COLLEAGUE: &str = "ben";
 /// With more holds than this, the oldest is lifted.
 const HOLDS: usize = 2;
 
-/// Works until the port is calm.
+/// Performs random actions until the port is calm.
 pub(super) async fn run(mut client: Client) {
     let mut holds = Vec::new();
     loop {
@@ -40,7 +41,7 @@ pub(super) async fn any(client: &mut Client, stages: &[pb::Stage]) -> Option<pb:
     client.at_stages(stages).await.choose(&mut client.rng).cloned()
 }
 
-/// Holds a container at any stage, or one that is not announced yet. Returns it if that worked.
+/// Places a hold on a container at any stage, including one not yet announced. Returns its id on success.
 async fn hold(client: &mut Client) -> Option<String> {
     let case = match client.rng.random_range(0..3) {
         0 => None,
@@ -64,7 +65,7 @@ async fn hold(client: &mut Client) -> Option<String> {
     matches!(told, Told::Applied(_)).then_some(equipment_id)
 }
 
-/// The next container of the plan that was never announced.
+/// Returns the first planned container that has not been announced.
 fn coming(client: &Client) -> Option<String> {
     let world = client.shared.world();
     let mut planned = client.shared.plan.visits().iter().map(|visit| &visit.equipment);
@@ -77,7 +78,7 @@ async fn release_alone(client: &mut Client, inspection: u64) {
     release(client, inspection, emergency).await;
 }
 
-/// One officer rules a release.
+/// Submits a release ruling from a single officer.
 pub(super) async fn release(client: &mut Client, inspection: u64, emergency: bool) {
     let request = pb::AdjudicateRequest {
         context: client.context(SOURCE, OFFICER),
@@ -90,7 +91,8 @@ pub(super) async fn release(client: &mut Client, inspection: u64, emergency: boo
     client.write(Request::Adjudicate(request)).await;
 }
 
-/// Requests an action and mostly tries to approve it, too. Then the colleague mostly does.
+/// Requests an action that needs four-eyes approval. Usually attempts self-approval, then usually has a colleague
+/// approve.
 pub(super) async fn four_eyes(client: &mut Client, request: impl Fn(Option<pb::RequestContext>, String) -> Request) {
     let own = client.rng.random_ratio(2, 3).then_some(OFFICER);
     let other = client.rng.random_ratio(5, 6).then_some(COLLEAGUE);
@@ -159,7 +161,8 @@ async fn refer(client: &mut Client) {
     client.write(Request::Refer(request)).await;
 }
 
-/// Records an examination. The officer sometimes tries to release the container first, or to pass a correction off as one.
+/// Records an examination. Sometimes tries to release the container first, or submits a correction in place of the
+/// examination.
 async fn examine(client: &mut Client) {
     let Some(case) = any(client, &[Held]).await else {
         return;

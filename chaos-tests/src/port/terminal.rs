@@ -1,4 +1,4 @@
-//! A terminal system: announces what comes, and asks again in every way that real ones do.
+//! A simulated terminal system that announces containers, with the retries and duplicates that real systems produce.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -17,14 +17,14 @@ use super::papers;
 use super::shared::{Asking, Shared};
 use crate::history::Request;
 
-/// Announcements that one system has under way at the same time.
+/// Maximum concurrent announcements per terminal system.
 const AT_ONCE: usize = 12;
-/// Past requests that may be repeated long after.
+/// Number of past requests retained for late resends.
 const REMEMBERED: usize = 64;
-/// After so many announcements one of long ago is repeated.
+/// Number of announcements between chances to resend an old request.
 const LATE_EVERY: u64 = 12;
 
-/// Announces the visits of one of several systems, for ever: when all have come, the first ones come again.
+/// Announces this terminal's share of the planned visits, cycling through them until the port is calm.
 pub(super) async fn run(mut client: Client, number: u32, of: u32) {
     let shared = client.shared.clone();
     if !shared.plan.visits().iter().any(|visit| visit.index % of == number) {
@@ -39,7 +39,7 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
             if visit.index % of != number {
                 continue;
             }
-            // Set anew from time to time, so it is read each time.
+            // Read the clock on each iteration, because it is resynchronised periodically.
             let time = shared.time().await;
             let due = begin.plus_millis(visit.ready_after_ms);
             tokio::time::sleep(time.real_wait(due.millis_since(time.now()))).await;
@@ -50,14 +50,15 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
             let asking = shared.asking();
             if shared.is_calm() {
                 drop(asking);
-                // What is under way is brought to an end; nothing new comes.
+                // Finish the announcements in flight and start no more.
                 while under_way.join_next().await.is_some() {}
                 return;
             }
             let source = format!("tos-{number}");
             let declared = declared(&shared, visit, begin);
             let request = Arc::new(request(&declared, &source, &format!("{round}.{}", visit.index)));
-            // A late repetition must not overtake the stowage plan, which would then open an inspection that gets no manifest.
+            // A late resend must not overtake the stowage plan, which would then open an inspection that gets no
+            // manifest.
             if !shared.options.selective || papers::flaw(visit).is_none() {
                 past.push_back(request.clone());
             }
@@ -82,7 +83,7 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
     }
 }
 
-/// One announcement, and what a hasty, confused or doubled system makes of it.
+/// Sends one announcement. May also resend it, reuse its request id, or duplicate it from a second system.
 async fn announce(mut client: Client, visit: Visit, declared: Announcement, request: Arc<Request>, _asking: Asking) {
     let shared = client.shared.clone();
     let hasty = client.misbehaves(|share| share.repeat);
@@ -94,7 +95,7 @@ async fn announce(mut client: Client, visit: Visit, declared: Announcement, requ
         // Without its manifest the container would wait for ever.
         while !is_known(&client.insist(&request).await) {}
     } else if hasty {
-        // The same request twice at the same time.
+        // Send the same request twice concurrently.
         let mut twin = Client::new(&shared, format!("{}/twin", client.name));
         tokio::join!(client.insist(&request), twin.ask_shared(&request));
     } else {
@@ -120,7 +121,7 @@ async fn announce(mut client: Client, visit: Visit, declared: Announcement, requ
     }
 }
 
-/// What a system says about a visit.
+/// Builds the `Announce` request that `source` sends for a visit.
 pub(super) fn announcement(shared: &Shared, visit: &Visit, begin: Timestamp, source: &str, tag: &str) -> Request {
     request(&declared(shared, visit, begin), source, tag)
 }

@@ -1,4 +1,4 @@
-//! Watchers: follow all events without gaps, over nodes that fail, by their resume token.
+//! Clients that watch the event stream, resume it by token after node failures, and record any gaps.
 
 use std::time::Duration;
 
@@ -12,18 +12,17 @@ use tonic::Code;
 use super::client::Client;
 use crate::history::Hole;
 
-/// A node sends a bookmark every second; one that is silent for longer is not asked any more.
+/// Nodes send a bookmark every second. After this much silence, the watcher reconnects.
 const SILENCE: Duration = Duration::from_millis(2500);
 
-/// Where a watcher stands.
+/// A watcher's position in the event stream.
 #[derive(Default)]
 struct Standing {
     token: String,
-    /// The entry that comes next.
     next: u64,
 }
 
-/// Watches for ever, and changes the node every now and then.
+/// Watches events until aborted, switching nodes at random intervals.
 pub(super) async fn run(mut client: Client) {
     let mut standing = Standing::default();
     loop {
@@ -47,7 +46,7 @@ async fn one_stream(client: &mut Client, standing: &mut Standing) {
         Ok(Ok(response)) => response,
         Ok(Err(status)) => {
             client.shared.counts().happened("watch_refused");
-            // The node says in so many words that the token is of no use: the entry is.
+            // The node rejected the token, so resume by entry number instead.
             if status.code() == Code::OutOfRange {
                 standing.token.clear();
             }

@@ -1,4 +1,5 @@
-//! What happens in the yard of a selective port: arrivals, finds, NQR checks, unreleased exits, moves under a permit, closures and later voyages.
+//! Simulates yard events in a selective port: arrivals, finds, NQR checks, unreleased exits, moves under a permit,
+//! closures and later voyages.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
@@ -17,7 +18,7 @@ const SOURCE: &str = "yard";
 /// A scanner site without lanes.
 const SITE: &str = "SITE";
 
-/// Takes its actions in turn, so that a short run has each, until the port is calm.
+/// Runs until the port is calm. Actions are taken round-robin, so that even a short run covers all of them.
 pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     for turn in 0_u64.. {
@@ -39,12 +40,12 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Reports the gate-in of exports, for ever: otherwise they would never be selected.
+/// Reports the gate-in of exports, without which they would never be selected. Keeps running after the port is calm.
 pub(super) async fn admit_exports(mut client: Client) {
     let shared = client.shared.clone();
     loop {
         client.pause(shared.options.pause * 2).await;
-        // It reads one page, on which a long review queue would hide the waiting exports.
+        // `at_stages` returns only one page, so a long review queue could hide the waiting exports.
         let stages: &[_] = match shared.is_calm() {
             true => &[Profiled],
             false => &[Profiled, Queued, Released, UnderReview],
@@ -60,7 +61,7 @@ pub(super) async fn admit_exports(mut client: Client) {
     }
 }
 
-/// Records a find, which one officer then tries to release.
+/// Records a find, then has a single officer try to release the container.
 async fn find(client: &mut Client) -> Option<()> {
     let case = any(client, &[Held]).await?;
     let examined = case.examination() == pb::inspection::ExaminationResult::NothingFound;
@@ -72,7 +73,8 @@ async fn find(client: &mut Client) -> Option<()> {
     examine_and_release(client, case.number, vec![find], examined).await
 }
 
-/// Stops a released container, which one officer then tries to release with a clean examination record.
+/// Stops a released container with an NQR report, then has a single officer try to release it after a clean
+/// examination.
 async fn check_by_nqr(client: &mut Client, status: pb::NqrStatus) -> Option<()> {
     let case = any(client, &[Released]).await?;
     let request = pb::ReportNqrRequest {
@@ -105,13 +107,14 @@ async fn examine_and_release(
     Some(())
 }
 
-/// A gate sees a container leave whose selection or scan is still to come.
+/// Reports the exit of a container that still awaits selection or a scan.
 async fn leave_unreleased(client: &mut Client) -> Option<()> {
     let case = any(client, &[Profiled, Queued, Assigned]).await?;
     exit(client, &case).await
 }
 
-/// Only with a concluded container: one that is left at the site would never be scanned.
+/// Moves a container to `SITE` and back. Uses only concluded containers, because one stranded there would never be
+/// scanned.
 async fn move_under_permit(client: &mut Client) -> Option<()> {
     let case = any(client, &[UnderReview, Held]).await?;
     let concluded = client.shared.world().concluded.contains(&case.number);
@@ -132,7 +135,7 @@ async fn move_under_permit(client: &mut Client) -> Option<()> {
     Some(())
 }
 
-/// A discharged container is announced on another vessel, although its departure was not reported.
+/// Announces a discharged container on another vessel without first reporting its departure.
 async fn come_again(client: &mut Client, turn: u64) -> Option<()> {
     let case = any(client, &[Released]).await?;
     arrive(client, &case, TERMINAL, pb::ArrivalMode::Discharge).await?;
@@ -172,7 +175,7 @@ async fn arrive(client: &mut Client, case: &pb::Inspection, terminal: &str, mode
     write(client, Request::RecordArrival(request)).await
 }
 
-/// Every second exit has a collector, and so two entries.
+/// Records an exit. Half of the exits name a collector, and so produce two log entries.
 async fn exit(client: &mut Client, case: &pb::Inspection) -> Option<()> {
     let mut request = pb::RecordExitRequest {
         context: client.context(SOURCE, "gate-clerk"),

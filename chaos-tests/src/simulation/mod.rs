@@ -1,7 +1,7 @@
-//! Many seeds of the simulation, each in a process of its own, and what they show together.
+//! Runs the deterministic simulation over many seeds, one process per seed, and aggregates the results.
 //!
-//! The simulation itself is the program `portcullis-sim`: it replaces clock and entropy of the C library, so nothing else may
-//! link it. This module starts it, collects what it prints, and makes failures small.
+//! The simulation is a separate binary, `portcullis-sim`. It overrides the C library's clock and entropy functions, so
+//! nothing else may link it. This module spawns the binary, parses its output and minimises failures.
 
 mod mutants;
 mod outcome;

@@ -1,13 +1,14 @@
-//! Planted bugs: each has to be caught, or the checkers have a hole.
+//! Mutation tests. A deliberate bug that goes undetected reveals a gap in the invariant checks.
 
 use serde::{Deserialize, Serialize};
 
 use super::process::Simulator;
 
-/// Every planted bug has to be caught within so many seeds.
+/// Every mutant must be caught within this many seeds.
 const WITHIN: u64 = 40;
 
-/// A bug that can be planted.
+/// A deliberate bug, as listed by `--list-mutants`. `broken` describes the bug, and `promise` names the invariant it
+/// violates.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 struct Mutant {
     name: String,
@@ -15,27 +16,28 @@ struct Mutant {
     promise: String,
 }
 
-/// What became of a planted bug.
+/// The result of testing one mutant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Caught {
-    /// Its name.
+    /// Name of the mutant.
     pub name: String,
-    /// What is wrong.
+    /// Description of the bug.
     pub what: String,
-    /// The promise that it breaks.
+    /// The invariant that the bug violates.
     pub promise: String,
-    /// Seeds it may take.
+    /// Maximum number of seeds to try.
     pub within: u64,
-    /// Seeds it took; absent if it survived.
+    /// Number of seeds needed to catch the mutant, or `None` if it survived.
     pub seeds: Option<u64>,
-    /// What was found first.
+    /// The first violation detected.
     pub found: Option<String>,
 }
 
-/// Plants one bug after the other and runs seeds from 1 on until it is caught. `only` chooses one by its name.
+/// For each mutant, runs seeds from 1 until a violation is detected or the seed limit is reached. `only` selects one
+/// mutant by name.
 ///
 /// # Errors
-/// If the simulation was not built with mutants, or cannot be run.
+/// Fails if the simulator was built without mutants or cannot be run, or if `only` matches no mutant.
 pub async fn hunt(
     simulator: &Simulator,
     only: Option<&str>,
@@ -46,7 +48,7 @@ pub async fn hunt(
     let mut mutants: Vec<Mutant> = simulator.list("--list-mutants").await?;
     if let Some(only) = only {
         mutants.retain(|mutant| mutant.name == only);
-        anyhow::ensure!(!mutants.is_empty(), "--mutant: there is no planted bug named {only}");
+        anyhow::ensure!(!mutants.is_empty(), "--mutant: there is no mutant named {only}");
     }
     let mut all = Vec::new();
     for mutant in mutants {
@@ -60,7 +62,7 @@ pub async fn hunt(
             found: None,
         };
         let runs = futures::stream::iter(1..=WITHIN).map(|seed| simulator.run(seed, None, None));
-        // In their order, so that the number of seeds does not depend on the machine.
+        // Consume results in seed order, so that the seed count does not depend on the machine.
         let mut runs = std::pin::pin!(runs.buffered(cores));
         while let Some(outcome) = runs.next().await {
             let outcome = outcome?;

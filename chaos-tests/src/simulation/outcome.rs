@@ -1,68 +1,68 @@
-//! What one seed showed, as `portcullis-sim` prints it.
+//! The result of one seed, as printed by `portcullis-sim`.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// What became of a fault.
+/// The result of injecting one fault.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Injected {
-    /// Its number in the plan.
+    /// The fault's number in the plan.
     pub number: u32,
-    /// Its kind.
+    /// Name of the fault kind.
     pub kind: String,
-    /// What it did; absent if it was not possible, or did nothing.
+    /// The fault's observed effect, or `None` if it could not be injected or had no effect.
     pub proof: Option<String>,
 }
 
-/// What a run showed.
+/// The result of one simulation run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Outcome {
     /// The seed.
     pub seed: u64,
-    /// Broken promises; none is the aim.
+    /// Invariant violations. Empty if the run passed.
     pub violations: Vec<String>,
     /// Faults, in the order of the plan.
     pub faults: Vec<Injected>,
-    /// Nodes that the cluster was founded with.
+    /// Number of nodes at bootstrap.
     pub nodes: u64,
     /// Simulated seconds.
     pub simulated_s: f64,
-    /// Real seconds that the process took, which whoever ran it puts down.
+    /// Wall-clock run time in seconds, filled in by the parent process.
     pub real_s: f64,
-    /// Steps of the simulation.
+    /// Number of simulation steps.
     pub steps: u64,
-    /// Looks at all nodes at once.
+    /// Number of times the state of all nodes was sampled at once.
     pub looks: u64,
-    /// Calls of clients.
+    /// Number of client calls.
     pub operations: u64,
-    /// Those that were answered one way or the other.
+    /// Number of calls with a known outcome.
     pub answered: u64,
-    /// Entries of the decision log at the end.
+    /// Final size of the decision log, in entries.
     pub entries: u64,
-    /// Bytes that clients and nodes sent on connections that they made.
+    /// Bytes sent by clients and nodes on their outgoing connections.
     pub bytes: u64,
-    /// Times that a node's process was started.
+    /// Number of node process starts.
     pub starts: u64,
-    /// What clients did, by kind and answer.
+    /// Client call counts, by request kind and outcome.
     pub calls: BTreeMap<String, BTreeMap<String, u64>>,
-    /// What devices and watchers did.
+    /// Counts of device and watcher events.
     pub events: BTreeMap<String, u64>,
-    /// How often the code of the nodes came to a place that is meant to be reached.
+    /// Hit count of each coverage point in the node's code.
     pub reached: BTreeMap<String, u64>,
-    /// Nodes that ended by themselves, and why.
+    /// Nodes that exited on their own, with the reason.
     pub ends: Vec<(u64, String)>,
-    /// Until a write was applied after all faults were over, milliseconds.
+    /// Time from the end of all faults to the first applied write, in milliseconds.
     pub served_ms: Option<u64>,
-    /// Until everything was concluded after that, milliseconds.
+    /// Further time until all inspections were concluded, in milliseconds.
     pub concluded_ms: Option<u64>,
-    /// A digest of all that happened: the same seed gives the same one.
+    /// Digest of the whole run. The same seed always gives the same digest.
     pub digest: String,
 }
 
 impl Outcome {
-    /// The promises that were broken, each once.
+    /// Returns the names of the violated invariants, sorted and deduplicated.
     pub fn broken(&self) -> Vec<&str> {
         let names = self.violations.iter().filter_map(|what| what.split(':').next());
         let mut names: Vec<&str> = names.collect();

@@ -1,4 +1,4 @@
-//! Running `portcullis-sim`.
+//! Runs `portcullis-sim` as a child process.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -11,18 +11,18 @@ use tokio::process::Command;
 use super::outcome::Outcome;
 use crate::program;
 
-/// A kind of fault that the simulation knows.
+/// A kind of fault that the simulation can inject.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct FaultKind {
-    /// Its word in plans and tables.
+    /// The name used in plans and tables.
     pub name: String,
-    /// The family that it belongs to.
+    /// The fault's category.
     pub family: String,
-    /// What happens.
+    /// Description of the fault.
     pub what: String,
 }
 
-/// The program, and how long one seed may take.
+/// Runs the simulator binary with a timeout per seed.
 #[derive(Debug, Clone)]
 pub struct Simulator {
     program: PathBuf,
@@ -31,15 +31,15 @@ pub struct Simulator {
 }
 
 impl Simulator {
-    /// The simulation of the same build as this program; it is built if it is missing or older than its sources.
+    /// Uses the simulator binary of the current build profile, building it if it is missing or older than its sources.
     ///
     /// # Errors
-    /// If it cannot be built.
+    /// Fails if the binary cannot be built.
     pub fn find(within: Duration) -> anyhow::Result<Self> {
         Ok(Self::at(program::simulator()?, within))
     }
 
-    /// This program.
+    /// Uses the simulator binary at `program`.
     pub fn at(program: &Path, within: Duration) -> Self {
         Self {
             program: program.to_owned(),
@@ -48,7 +48,7 @@ impl Simulator {
         }
     }
 
-    /// The same with a bug planted. Only a program that was built with mutants has any.
+    /// Returns a copy that enables the named mutant. Requires a binary built with the `mutants` feature.
     #[must_use]
     pub fn with_mutant(&self, name: &str) -> Self {
         Self {
@@ -57,11 +57,11 @@ impl Simulator {
         }
     }
 
-    /// Runs a seed, with all its faults or `only` those of these numbers. A process that does not end by itself, or not in
-    /// order, is a broken promise of the seed.
+    /// Runs one seed with all its faults, or only those numbered in `only`. A hang or a crash is reported as a
+    /// violation.
     ///
     /// # Errors
-    /// If the program cannot be started.
+    /// Fails if the binary cannot be started.
     pub async fn run(&self, seed: u64, only: Option<&[u32]>, trace: Option<&Path>) -> anyhow::Result<Outcome> {
         let mut command = self.command();
         command.arg("--seed").arg(seed.to_string());
@@ -107,23 +107,23 @@ impl Simulator {
         }
     }
 
-    /// The kinds of faults that it knows.
+    /// Lists the supported fault kinds.
     ///
     /// # Errors
-    /// If it does not say.
+    /// Fails if the binary fails or prints invalid output.
     pub async fn kinds(&self) -> anyhow::Result<Vec<FaultKind>> {
         self.list("--list-faults").await
     }
 
-    /// Places in the code of the nodes that many seeds together have to reach.
+    /// Lists the coverage points in the node's code that a large sweep must reach.
     ///
     /// # Errors
-    /// If it does not say.
+    /// Fails if the binary fails or prints invalid output.
     pub async fn places(&self) -> anyhow::Result<Vec<String>> {
         self.list("--list-places").await
     }
 
-    /// What it lists, one JSON value a line.
+    /// Runs the binary with `option` and parses its output as JSON lines.
     pub(super) async fn list<T: for<'a> Deserialize<'a>>(&self, option: &str) -> anyhow::Result<Vec<T>> {
         let output = self.command().arg(option).output().await;
         let output = output.with_context(|| format!("running {}", self.program.display()))?;

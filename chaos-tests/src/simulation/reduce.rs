@@ -1,29 +1,29 @@
-//! The smallest list of faults with which a seed still fails.
+//! Minimises the list of faults needed to reproduce a failing seed.
 
 use serde::Serialize;
 
 use super::outcome::Outcome;
 use super::process::Simulator;
 
-/// A failure, made small.
+/// A minimised failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Reduced {
     /// The seed.
     pub seed: u64,
-    /// When it was found, in steps of the simulation.
+    /// The simulation step at which the failure was detected.
     pub step: u64,
     /// The faults that are needed, by number and kind.
     pub faults: Vec<(u32, String)>,
-    /// What breaks with these alone.
+    /// The violations that occur with only these faults.
     pub violations: Vec<String>,
-    /// What shows it again.
+    /// The command that reproduces the failure.
     pub replay: String,
 }
 
-/// Leaves out one fault after the other, as long as the same promise is broken.
+/// Removes faults one at a time, keeping each removal if one of the original invariants is still violated.
 ///
 /// # Errors
-/// If the simulation cannot be run.
+/// Fails if the simulator cannot be run.
 pub async fn reduce(simulator: &Simulator, failed: &Outcome) -> anyhow::Result<Reduced> {
     let broken = failed.broken();
     let mut needed: Vec<(u32, String)> = failed

@@ -1,4 +1,4 @@
-//! What many seeds show together: the odometer, and which faults were proven.
+//! Aggregates the totals and fault coverage of a sweep over many seeds.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -9,55 +9,55 @@ use serde::Serialize;
 use super::outcome::Outcome;
 use super::process::FaultKind;
 
-/// A fault in the table.
+/// One row of the fault coverage table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Coverage {
-    /// Its kind.
+    /// Name of the fault kind.
     pub name: String,
-    /// The family that it belongs to.
+    /// The fault's category.
     pub family: String,
-    /// How often the plans had it.
+    /// Number of times the fault was planned.
     pub planned: u64,
-    /// How often it was proven to have happened.
+    /// Number of times the fault verifiably took effect.
     pub proven: u64,
 }
 
-/// What many seeds show.
+/// The aggregated results of a sweep.
 #[derive(Debug, Clone, Serialize)]
 pub struct Summary {
-    /// Seeds that were run.
+    /// Number of seeds run.
     pub seeds: u64,
-    /// Those in which a promise was broken.
+    /// The seeds that violated an invariant.
     pub failed: Vec<u64>,
     /// Simulated seconds.
     pub simulated_s: f64,
     /// Real seconds.
     pub real_s: f64,
-    /// Simulated seconds in a real second of one core.
+    /// Simulated seconds per real second, per core.
     pub speed: f64,
-    /// The same of the seeds with three nodes, each by itself: the median, and the slowest and the fastest tenth.
+    /// Per-seed speed of three-node clusters: the median, the 10th and the 90th percentile.
     pub speed_of_three: [f64; 3],
-    /// Processes side by side.
+    /// Number of parallel simulator processes.
     pub processes: usize,
-    /// Calls of clients, and how many of them were answered one way or the other.
+    /// Number of client calls.
     pub operations: u64,
-    /// See `operations`.
+    /// Number of calls with a known outcome.
     pub answered: u64,
-    /// Entries of all decision logs.
+    /// Total number of decision log entries.
     pub entries: u64,
-    /// Faults that were proven.
+    /// Number of faults that verifiably took effect.
     pub faults: u64,
-    /// Pairs of kinds that met in a seed, both proven.
+    /// Number of distinct pairs of fault kinds that took effect in the same seed.
     pub pairs: u64,
-    /// Looks at all nodes at once.
+    /// Number of times the state of all nodes was sampled at once.
     pub looks: u64,
-    /// Times that a node's process was started.
+    /// Number of node process starts.
     pub starts: u64,
-    /// Longest time until a write was applied after the faults, milliseconds.
+    /// Longest time from the end of the faults to the first applied write, in milliseconds.
     pub served_max_ms: u64,
-    /// Every kind of fault.
+    /// Coverage of each fault kind.
     pub coverage: Vec<Coverage>,
-    /// Places in the code of the nodes, and how often they were reached.
+    /// Hit count of each coverage point in the node's code.
     pub reached: BTreeMap<String, u64>,
     #[serde(skip)]
     speeds: Vec<f64>,
@@ -65,7 +65,8 @@ pub struct Summary {
     met: std::collections::BTreeSet<(String, String)>,
 }
 
-/// What clients and devices do wrong by themselves: events in their counts, as faults of a family of their own.
+/// Faults caused by the workload's clients and devices, reported as the `application` family. Each pair is a fault name
+/// and the event or call kind that counts it.
 const APPLICATION: [(&str, &str); 19] = [
     ("reading-replayed", "pass replay"),
     ("reading-forged", "pass forge"),
@@ -180,23 +181,23 @@ impl Summary {
         }
     }
 
-    /// Kinds of which none was proven, so that the run says nothing about them.
+    /// Returns the fault kinds that never took effect, and so remain untested.
     pub fn unproven(&self) -> Vec<&str> {
         let none = self.coverage.iter().filter(|row| row.proven == 0);
         none.map(|row| row.name.as_str()).collect()
     }
 
-    /// Places in the code that should have been reached and were not.
+    /// Returns the coverage points that no seed reached.
     pub fn unreached(&self) -> Vec<&str> {
         let none = self.reached.iter().filter(|(_, times)| **times == 0);
         none.map(|(place, _)| place.as_str()).collect()
     }
 
-    /// For a person: the odometer and the table of faults.
+    /// Formats the fault coverage table and the totals for display.
     pub fn table(&self) -> String {
         let mut text = String::new();
         let mut line = |what: std::fmt::Arguments<'_>| {
-            // A string takes everything.
+            // Writing to a `String` cannot fail.
             let _ = writeln!(text, "{what}");
         };
         line(format_args!(
@@ -223,8 +224,7 @@ impl Summary {
             self.speed_of_three[2]
         ));
         line(format_args!(
-            "{} faults proven, {} different pairs of kinds; {} operations, {} answered for certain; {} entries; {} process starts; {} looks \
-             at all nodes; served again within {} ms",
+            "{} faults proven, {} different pairs of kinds; {} operations, {} with known outcome; {} entries; {} process starts; {} cluster samples; recovered within {} ms",
             self.faults,
             self.pairs,
             self.operations,

@@ -1,4 +1,4 @@
-//! A range of seeds, as many at the same time as there are cores.
+//! Runs a range of seeds in parallel, one process per core.
 
 use std::time::{Duration, Instant};
 
@@ -8,23 +8,23 @@ use super::outcome::Outcome;
 use super::process::Simulator;
 use super::summary::Summary;
 
-/// Which seeds.
+/// The seeds to run and when to stop.
 #[derive(Debug, Clone)]
 pub struct Sweep {
-    /// The first one.
+    /// The first seed.
     pub first: u64,
-    /// How many; none stands for no end.
+    /// Number of seeds, or `None` for no limit.
     pub seeds: Option<u64>,
-    /// It ends with the first seed that fails.
+    /// Whether to stop at the first failing seed.
     pub until_failure: bool,
-    /// No seed is begun after this time.
+    /// No new seed is started after this much time.
     pub at_most: Option<Duration>,
 }
 
-/// Runs the seeds, and tells each one as it ends.
+/// Runs the seeds and calls `on_outcome` as each one finishes.
 ///
 /// # Errors
-/// If the simulation cannot be run. Broken promises are no errors.
+/// Fails if the simulator cannot be run. Invariant violations are reported in the summary instead.
 pub async fn sweep(simulator: &Simulator, plan: &Sweep, mut tell: impl FnMut(&Outcome)) -> anyhow::Result<Summary> {
     let began = Instant::now();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);

@@ -1,14 +1,15 @@
-//! Compressed files of the outside data.
+//! Loads compressed test data that is stored outside the repository.
 
 use std::path::PathBuf;
 use std::process::Command;
 
 use crate::Missing;
 
-/// The text of an xz file under `PORTCULLIS_TEST_DATA`. None, after a visible skip, if the file or `xz` is missing.
+/// Decompresses an xz text file under `PORTCULLIS_TEST_DATA`. Reports a skip and returns `None` if the file or `xz` is
+/// missing.
 ///
 /// # Panics
-/// When the file is damaged or is not UTF-8.
+/// Panics if the file is corrupt or is not UTF-8.
 pub fn outside_xz(name: &str) -> Option<String> {
     let path = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join(name));
     let Some(path) = path.filter(|path| path.exists()) else {

@@ -1,4 +1,4 @@
-//! The generated pages of `docs/reference/`: compared with the code, or rewritten if `UPDATE_REFERENCE` is set.
+//! Checks that the generated pages in `docs/reference/` match the code, or rewrites them if `UPDATE_REFERENCE` is set.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 const UPDATE: &str = "UPDATE_REFERENCE=1 cargo test --workspace reference";
 const START: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
-/// Stands in a cell that neither the code nor the page has a text for.
+/// Placeholder for a manually maintained table cell that has no text yet.
 const UNWRITTEN: &str = "UNWRITTEN";
 
 /// A reference page. The code fills each block between `<!-- generated: NAME -->` and `<!-- end -->`.
 ///
-/// Like assertions, its methods panic if the page does not fit.
+/// The methods act as assertions: they panic if the page lacks the expected structure.
 #[derive(Debug)]
 pub struct ReferencePage {
     path: PathBuf,
@@ -35,7 +35,7 @@ impl ReferencePage {
         }
     }
 
-    /// Replaces a page that has no blocks.
+    /// Replaces the entire text of a page that has no generated blocks.
     pub fn replace(&mut self, text: String) {
         self.wanted = text;
     }
@@ -47,9 +47,10 @@ impl ReferencePage {
         self.filled += 1;
     }
 
-    /// Fills a block that is one table with exactly these rows, whose first cell is their key.
+    /// Replaces the rows of the table in `block`. Rows are keyed by their first cell.
     ///
-    /// The page may have more columns than `columns`. Those are written in the page and kept, and every row needs them.
+    /// Table columns not listed in `columns` are maintained manually. Their cells are preserved, and must be filled in
+    /// for every row.
     pub fn table<const N: usize>(
         &mut self,
         block: &str,
@@ -84,7 +85,7 @@ impl ReferencePage {
         assert_eq!(
             self.wanted.matches(START).count(),
             self.filled,
-            "{path} has a block that nothing fills"
+            "{path} has a generated block that was not filled"
         );
         if self.found != self.wanted {
             assert!(
@@ -95,7 +96,7 @@ impl ReferencePage {
         }
         assert!(
             !self.wanted.contains(UNWRITTEN),
-            "{path} has a new row: write its cells that say {UNWRITTEN}"
+            "{path} has a new row: fill in the cells marked {UNWRITTEN}"
         );
     }
 

@@ -11,9 +11,9 @@ const SKIP_LOG: &str = "TEST_SKIP_LOG";
 /// A prerequisite of a test that this machine lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Missing<'a> {
-    /// Public input files, in the directory that `PORTCULLIS_TEST_DATA` names.
+    /// External test data, in the `PORTCULLIS_TEST_DATA` directory.
     OutsideData,
-    /// Binaries of earlier releases, in `baseline` beside that directory.
+    /// Binaries of earlier releases, in the `baseline` directory next to the test data.
     ReleasedBinaries,
     /// Root privileges.
     Root,

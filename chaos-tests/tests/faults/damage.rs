@@ -1,4 +1,5 @@
-//! A damaged data directory is either refused, with the cause and a remedy, or repaired as documented. It is never served.
+//! Tests that a node never serves corrupt data. It must either repair its data directory as documented, or refuse to
+//! start and report the cause and a remedy.
 
 use std::ffi::CString;
 use std::fs;
@@ -21,22 +22,20 @@ use portcullis_test_support::{Missing, take_cluster_slot};
 use rustix::mount::{MountFlags, UnmountFlags, mount, mount_remount, unmount};
 
 const WITHIN: Duration = Duration::from_secs(30);
-/// A start that fails needs no longer, also on a busy machine.
+/// Long enough for a failing node to exit, even on a busy machine.
 const REFUSED_WITHIN: Duration = Duration::from_secs(20);
-/// Enough for several snapshots and a bundle of 4096 entries: each write is announced and profiled.
+/// Enough for several snapshots and a bundle of 4096 entries, since each write logs an announcement and a profile.
 const WRITES: u64 = 2200;
-/// Entries in a bundle.
 const LEAVES: u64 = 4096;
-/// Writes under way at the same time.
 const AT_ONCE: usize = 128;
-/// The node that is hurt.
+/// The node whose data is corrupted.
 const VICTIM: u64 = 3;
 
-/// A folder that must be refused.
+/// Damage to the data directory that must prevent startup.
 struct Refused {
     name: &'static str,
     harm: fn(&Path),
-    /// What the message says, beside the folder.
+    /// Phrases that the error must contain, in addition to the directory's path.
     says: &'static [&'static str],
 }
 
@@ -51,7 +50,7 @@ const REFUSED: &[Refused] = &[
         says: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
     Refused {
-        name: "the end of a log that was closed is missing",
+        name: "a cleanly closed log lost its tail",
         harm: |data| tear(&newest(&data.join("raft")).unwrap()).unwrap(),
         says: &["/raft/", ".log at offset", "damaged", "new one with a new id"],
     },
@@ -82,7 +81,7 @@ const REFUSED: &[Refused] = &[
         says: &["/raft", "damaged", "votes that it has cast", "new one with a new id"],
     },
     Refused {
-        name: "a file of somebody else is in the log",
+        name: "the log directory has a stray file",
         harm: |data| fs::write(data.join("raft/notes.txt"), b"call the supplier").unwrap(),
         says: &["/raft/notes.txt", "no file of this log", "move it away"],
     },
@@ -100,22 +99,22 @@ const REFUSED: &[Refused] = &[
         says: &["belongs to node 7", "configured as node 3", "correct the node id"],
     },
     Refused {
-        name: "the folder is of a newer version",
+        name: "the data format is too new",
         harm: |data| edit_meta(data, "portcullis-node ", "portcullis-node 99"),
         says: &["has format 99", "start the newer version"],
     },
     Refused {
-        name: "the folder does not say whose it is",
+        name: "the node identity file is missing",
         harm: |data| fs::remove_file(data.join("meta/node")).unwrap(),
         says: &["no meta/node", "put the file back", "new one with a new id"],
     },
     Refused {
-        name: "whose the folder is cannot be read",
+        name: "the node identity file is truncated",
         harm: |data| cut_in_half(&data.join("meta/node")),
         says: &["/meta/node is damaged", "put the file back from a copy"],
     },
     Refused {
-        name: "which life of the folder it is cannot be read",
+        name: "the incarnation file is truncated",
         harm: |data| cut_in_half(&data.join("meta/incarnation")),
         says: &["/meta/incarnation", "32 hex digits", "from a copy", "join as a new one"],
     },
@@ -133,7 +132,8 @@ fn edit_meta(data: &Path, key: &str, line: &str) {
     fs::write(&path, lines.collect::<Vec<_>>().join("\n") + "\n").unwrap();
 }
 
-/// Starts the victim on another folder; it must end by itself, with an error that has these phrases.
+/// Starts the victim on the directory `data`, and asserts that it exits with an error containing every `expected`
+/// phrase.
 async fn refused(cluster: &Cluster, data: &Path, set: &[String], says: &[&str]) {
     let node = &cluster.nodes[&VICTIM];
     let mut command = command(program().unwrap());
@@ -143,7 +143,7 @@ async fn refused(cluster: &Cluster, data: &Path, set: &[String], says: &[&str]) 
     }
     let Output { status, stderr, .. } = tokio::time::timeout(REFUSED_WITHIN, command.output())
         .await
-        .unwrap_or_else(|_| panic!("a node runs on {}", data.display()))
+        .unwrap_or_else(|_| panic!("the node unexpectedly started on {}", data.display()))
         .unwrap();
     let stderr = String::from_utf8(stderr).unwrap();
     assert!(status.code().is_some_and(|code| code != 0), "{status}: {stderr}");
@@ -158,14 +158,14 @@ fn assert_says(said: &str, phrases: &[&str]) {
     }
 }
 
-/// The victim runs on its folder again and agrees with the others.
+/// Restarts the victim and waits until all nodes have the same log head.
 async fn agrees_again(cluster: &mut Cluster, what: &str) -> pb::GetHeadResponse {
     cluster.node(VICTIM).start().unwrap();
     let agreed = cluster.agree(WITHIN).await;
     agreed.unwrap_or_else(|error| panic!("{what}: {error:#}"))
 }
 
-/// The victim runs on its folder again, agrees with the others, and serves what was acknowledged.
+/// Restarts the victim, waits for convergence, and checks that it serves every acknowledged write.
 async fn serves_again(cluster: &mut Cluster, load: &Load, what: &str) {
     let head = agrees_again(cluster, what).await;
     let mut oracle = Oracle::default();
@@ -189,11 +189,12 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
         account,
     );
     fill(&cluster, &load).await;
-    // Profiles lag behind the writes. A node that starts from a snapshot before the bundle's end does not read its file.
+    // Profile entries lag behind the writes, so wait for a full bundle. A node reads the bundle file only if it starts
+    // from a snapshot taken after the bundle's end.
     while cluster.agree(WITHIN).await.unwrap().size < LEAVES {
         settle(&mut cluster, &load).await;
     }
-    // Of the two that are on disk after the first round, the older one may have been begun before it.
+    // Two rounds are needed: the older snapshot from the first round may have been started before that round.
     settle(&mut cluster, &load).await;
     settle(&mut cluster, &load).await;
 
@@ -205,7 +206,7 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
         (case.harm)(&folder);
         refused(&cluster, &folder, &[], case.says).await;
         if case.says[0].starts_with("/raft/") {
-            // The log is mended at a start where it can be; trying again changes nothing here.
+            // Startup repairs the log where possible. Check that a second attempt fails in the same way.
             refused(&cluster, &folder, &[], case.says).await;
         }
         fs::remove_dir_all(&folder).unwrap();
@@ -214,7 +215,7 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
     a_locked_folder_is_refused(&cluster, &data).await;
     a_read_only_folder_is_refused(&cluster, &data, place.path()).await;
 
-    // Three kinds of damage that are repaired, all of them at once.
+    // Inject three kinds of repairable damage at once.
     unfinished_record(&newest(&data.join("raft")).unwrap()).unwrap();
     for file in files(&data.join("sled")).unwrap() {
         fs::write(&file, b"this is no index").unwrap();
@@ -234,12 +235,12 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
 
     a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_away(&mut cluster, &load, &data).await;
     a_full_disk_ends_the_node_and_room_heals_it(&mut cluster, &load, &data, place.path()).await;
-    // The last one: no folder comes back from that.
+    // Must run last, because the data directory is unusable afterwards.
     a_replica_that_differs_stops_itself(&mut cluster, &load, &data).await;
     cluster.stop().await;
 }
 
-/// Acknowledged writes, by many clients.
+/// Sends `WRITES` writes concurrently and records their outcomes.
 async fn fill(cluster: &Cluster, load: &Load) {
     let serials: Vec<u64> = (0..WRITES).map(|_| load.account().reserve().unwrap()).collect();
     let node = cluster.nodes[&1].channel.clone();
@@ -254,8 +255,10 @@ async fn fill(cluster: &Cluster, load: &Load) {
     }
 }
 
-/// Goes on until both snapshots that the victim keeps were finished after this began. Done twice, both were also begun after
-/// the first call, and hold all that was there then: whichever the victim starts from, it reads the bundle from its file.
+/// Sends writes until both of the victim's retained snapshots have been replaced.
+///
+/// After two calls, both snapshots were started after the first call began and so include all earlier entries. The
+/// victim then reads the bundle from its file, whichever snapshot it starts from.
 async fn settle(cluster: &mut Cluster, load: &Load) {
     cluster.agree(WITHIN).await.unwrap();
     let moment = SystemTime::now();
@@ -281,7 +284,7 @@ async fn settle(cluster: &mut Cluster, load: &Load) {
     cluster.agree(WITHIN).await.unwrap();
 }
 
-/// A restored folder has no Raft log that would lead to its snapshot.
+/// Uses a restored directory, which has no Raft log from which to rebuild a damaged snapshot.
 async fn a_damaged_or_foreign_snapshot_that_nothing_replaces_is_refused(cluster: &Cluster, data: &Path, place: &Path) {
     const CLUSTER: &str = "00112233445566778899aabbccddeeff";
     let [stopped, backup, restored] = ["stopped", "backup", "restored"].map(|name| place.join(name));
@@ -307,10 +310,10 @@ async fn a_damaged_or_foreign_snapshot_that_nothing_replaces_is_refused(cluster:
     let ours = [format!("cluster.id={CLUSTER}")];
     let says = [snapshot.to_str().unwrap(), "is damaged", "restore it again"];
     refused(cluster, &restored, &ours, &says).await;
-    assert!(snapshot.exists(), "what can be looked into stays where it is");
+    assert!(snapshot.exists(), "the snapshot must be left in place for analysis");
 }
 
-/// What is answered from the bundle is what the others answer, and what cannot be answered says why and what to do.
+/// Each read from a damaged bundle must either match the other nodes, or fail with the cause and a remedy.
 async fn a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_away(
     cluster: &mut Cluster,
     load: &Load,
@@ -336,20 +339,22 @@ async fn a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_awa
             }
         }
     }
-    assert_eq!(refused, 1, "one page is damaged, the others are right");
+    assert_eq!(refused, 1, "exactly one page should be unreadable");
     cluster.node(VICTIM).stop().await;
     fs::remove_file(&bundle).unwrap();
     serves_again(cluster, load, "the bundle is fetched").await;
     assert!(bundle.exists());
 }
 
-/// What a disk cannot do and a person can: another container in a committed entry, with all checksums in order.
+/// Simulates tampering rather than a disk fault: changes the container number in a committed entry and fixes up the
+/// checksums.
 async fn a_replica_that_differs_stops_itself(cluster: &mut Cluster, load: &Load, data: &Path) {
     let serial = write_behind_the_snapshots(cluster, load, data).await;
     for (segment, at) in places(&data.join("raft"), equipment(serial).as_bytes()).unwrap() {
         forge(&segment, at, b'X').unwrap();
     }
-    // It remembers the root of the log before the last stop, and would see by itself that this is another one.
+    // Remove the index. It stores the log root from before the shutdown, which would let the node detect the change
+    // locally.
     fs::remove_dir_all(data.join("sled")).unwrap();
     cluster.node(VICTIM).start().unwrap();
     let status = cluster.node(VICTIM).ends(WITHIN).await.unwrap();
@@ -366,7 +371,7 @@ async fn a_replica_that_differs_stops_itself(cluster: &mut Cluster, load: &Load,
     );
 }
 
-/// A write that the victim, which is stopped then, has in its Raft log only.
+/// Stops the victim with a write that is in its Raft log but in no snapshot. Returns the write's serial number.
 async fn write_behind_the_snapshots(cluster: &mut Cluster, load: &Load, data: &Path) -> u64 {
     loop {
         let serial = load.account().reserve().unwrap();
@@ -391,7 +396,7 @@ async fn a_locked_folder_is_refused(cluster: &Cluster, data: &Path) {
     refused(cluster, data, &[], &["in use by another process", "stop that process"]).await;
 }
 
-/// A file system in memory, of so many bytes at most. Unmounted when dropped.
+/// A size-limited tmpfs, unmounted on drop.
 struct Memory(PathBuf);
 
 impl Memory {
@@ -452,7 +457,7 @@ async fn a_full_disk_ends_the_node_and_room_heals_it(cluster: &mut Cluster, load
     cluster.node(VICTIM).set_data(&folder);
     cluster.node(VICTIM).start().unwrap();
     cluster.agree(WITHIN).await.unwrap();
-    // Something else takes all the room that is left.
+    // Fill the remaining disk space.
     {
         let mut ballast = fs::File::create(memory.0.join("ballast")).unwrap();
         let filled = std::io::copy(&mut std::io::repeat(1), &mut ballast);
@@ -473,7 +478,7 @@ async fn a_full_disk_ends_the_node_and_room_heals_it(cluster: &mut Cluster, load
 
     fs::remove_file(memory.0.join("ballast")).unwrap();
     serves_again(cluster, load, "the disk was full").await;
-    // Its disk is taken away.
+    // Move the data back before the tmpfs is unmounted.
     cluster.node(VICTIM).stop().await;
     fs::remove_dir_all(data).unwrap();
     copy(&folder, data).unwrap();

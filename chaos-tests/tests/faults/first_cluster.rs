@@ -1,7 +1,8 @@
-//! The commands of the pages on installation, certificates and backups, with the package on machines that run systemd.
+//! Runs the commands from the manual's installation, certificate and backup pages, using the Debian package under
+//! systemd.
 //!
-//! Each machine is a container of `systemd-nspawn` in a network namespace of its own. They share `/root`, which stands for bringing
-//! files from one to another.
+//! Each machine is a `systemd-nspawn` container with its own network namespace. A shared `/root` replaces copying files
+//! between machines.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +16,7 @@ const CERTIFICATES: &str = include_str!("../../../docs/certificates.md");
 const BACKUP: &str = include_str!("../../../docs/backup.md");
 const RECOVERY: &str = include_str!("../../../docs/recovery.md");
 
-/// Each with the end of its address.
+/// Machine names and the last octet of their IP addresses.
 const MACHINES: [(&str, u8); 5] = [
     ("node-1", 1),
     ("node-2", 2),
@@ -23,10 +24,10 @@ const MACHINES: [(&str, u8); 5] = [
     ("node-4", 4),
     ("office", 10),
 ];
-/// Where the hierarchies of control groups may be mounted that systemd needs.
+/// Possible mount points of the cgroup hierarchies that systemd needs.
 const HIERARCHIES: &str = "/sys/fs/cgroup /sys/fs/cgroup/unified /sys/fs/cgroup/systemd";
 
-/// What a command prints; an error with all that it said if it fails.
+/// Runs a command and returns its stdout. On failure, the error contains both stdout and stderr.
 fn run(command: &mut Command) -> Result<String, String> {
     let ended = command
         .stdin(Stdio::null())
@@ -54,11 +55,11 @@ fn eventually<T>(what: &str, mut probe: impl FnMut() -> Result<T, String>) -> T 
     }
 }
 
-/// Machines on one network, as long as it lives.
+/// A set of machines on one network, torn down on drop.
 struct Site {
     name: String,
     folder: tempfile::TempDir,
-    /// What each machine's shell was told to keep.
+    /// The `export` lines run so far on each machine, replayed in every new shell.
     exports: BTreeMap<String, String>,
     running: BTreeMap<String, Child>,
 }
@@ -130,10 +131,10 @@ impl Site {
     fn on(&self, machine: &str, block: &str) -> Result<String, String> {
         let nspawn = self.running[machine].id();
         let children = std::fs::read_to_string(format!("/proc/{nspawn}/task/{nspawn}/children")).unwrap_or_default();
-        let init = children.split_whitespace().next().ok_or("it has not booted")?;
-        // Until then, its root is still this machine's.
+        let init = children.split_whitespace().next().ok_or("the machine has not booted")?;
+        // Until the process has become systemd, its root directory is still the host's.
         if !std::fs::read_to_string(format!("/proc/{init}/comm")).is_ok_and(|name| name == "systemd\n") {
-            return Err("it has not booted".to_owned());
+            return Err("the machine has not booted".to_owned());
         }
         let exports = self.exports.get(machine).map_or("", String::as_str);
         run(Command::new("timeout")
@@ -152,7 +153,7 @@ impl Site {
             .args(["sh", "-exc", &format!("cd /root\n{exports}{block}")]))
     }
 
-    /// Runs the blocks of a page that are marked `sh MACHINE`, and those with this further word. Returns them.
+    /// Runs and returns the page's code blocks marked `sh MACHINE`, or those marked `sh MACHINE TAG` if `tag` is given.
     fn follow(&mut self, page: &'static str, word: Option<&str>) -> Vec<&'static str> {
         let mut ran = Vec::new();
         for (kind, block) in page
@@ -186,10 +187,10 @@ impl Site {
         ran
     }
 
-    /// Takes a machine's power away.
+    /// Simulates a power failure.
     fn lose(&mut self, machine: &str) {
         if let Some(mut nspawn) = self.running.remove(machine) {
-            // It passes this on to the machine as SIGKILL.
+            // `systemd-nspawn` forwards this signal to the container as SIGKILL.
             let _ = sh(&format!("kill -TERM {}", nspawn.id()));
             let _ = nspawn.wait();
         }
@@ -216,7 +217,7 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let Some(mut site) = Site::make("pc") else {
         return;
     };
-    // As on a machine that runs 0.2.0.
+    // Create a dynamic `portcullis` user, as on a machine that runs 0.2.0.
     let dynamic = "printf '[Service]\\nDynamicUser=yes\\nUser=portcullis\\nExecStart=sleep infinity\\n' > /run/systemd/system/old.service
                    systemctl start old; until getent passwd portcullis; do sleep 0.1; done";
     site.on("office", dynamic).unwrap();
@@ -266,7 +267,7 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
             asked
                 .err()
                 .filter(|said| said.contains("CERTIFICATE_REFUSED"))
-                .ok_or("it is accepted".to_owned())
+                .ok_or("the certificate is still accepted".to_owned())
         });
     }
     site.follow(BACKUP, None);
@@ -276,7 +277,7 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     )
     .unwrap();
 
-    // After the backup, so that only the survivor has it.
+    // Write after the backup, so that the entry can only be recovered from the surviving node.
     site.on(
         "office",
         "portcullis access revoke person/ben --reason gone; portcullis cluster wait",
@@ -310,7 +311,7 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
         for page in $(sed -n 's,^Documentation=file://,,p' deploy/systemd/*); do test -e $page || echo $page; done"#;
     assert_eq!(site.on("node-3", manual).unwrap().trim(), "");
 
-    // Removing and installing again keeps data and configuration, and brings the units back.
+    // Reinstalling preserves data and configuration, and restores the systemd units.
     let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
                  grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
                  portcullis cluster wait --config /etc/portcullis/node.toml
@@ -331,7 +332,7 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
                 cp /opt/unpacked/usr/share/doc/portcullis/docs/samples/hidden.png /tmp/scan.png
                 chmod 644 /tmp/scan.png; mv /tmp/scan.png /srv/scans/MSKU1234565.png";
     site.on("node-4", bare).unwrap();
-    eventually("the list is answered", || {
+    eventually("the container list is acknowledged", || {
         site.on(
             "node-4",
             "grep 'was accepted:' /srv/in/answers/*list.csv.txt; test ! -e /srv/in/list.csv",
@@ -355,7 +356,7 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
             "for file in root.pem pki/authority.key; do runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
                        ! runuser -u nobody -- portcullis scanner ls --timeout 1s";
         site.on(machine, private).unwrap();
-        // As after a long time without power.
+        // Simulate a long outage, after which the certificate is about to expire.
         let renewed = "systemctl is-active portcullis-renew.timer; systemctl stop portcullis
                        portcullis pki renew --dir /etc/portcullis/pki /etc/portcullis/node.pem --days 1
                        cp /etc/portcullis/node.pem /tmp/old.pem; systemctl start portcullis; portcullis cluster wait --timeout 1m

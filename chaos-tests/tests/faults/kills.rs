@@ -1,4 +1,5 @@
-//! Killing nodes loses and changes no acknowledged write. `portcullis-chaos kills` does the same a thousand times.
+//! Tests that killing nodes never loses or changes an acknowledged write. `portcullis-chaos kills` runs a thousand such
+//! cycles.
 
 use std::process::Command;
 use std::time::Duration;
@@ -23,7 +24,7 @@ async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged()
         within: WITHIN,
         at_most: Duration::MAX,
     };
-    // In two runs: the second one knows what the clients of the first were told.
+    // Use two runs, so that the second resumes from the first run's write journal.
     let campaign = Campaign::start(plan(4), &blueprint, false).await.unwrap();
     let first = campaign.run(|_| {}).await.unwrap();
     let campaign = Campaign::start(plan(20), &blueprint, true).await.unwrap();
@@ -32,10 +33,10 @@ async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged()
     assert_eq!(report.violations, [""; 0]);
     assert!(report.passed, "{report:?}");
     assert_eq!(report.cycles, 20);
-    assert!(report.victims > 20, "several at once are among them: {report:?}");
-    // Else this has shown nothing.
+    assert!(report.victims > 20, "some cycles should kill several nodes: {report:?}");
+    // Guard against a vacuous pass.
     assert!(report.applied > first.applied && report.applied > 200, "{report:?}");
-    assert!(report.readings > 20, "lanes measured all the time: {report:?}");
+    assert!(report.readings > 20, "lanes should keep scanning: {report:?}");
     eprintln!("{report:?}");
 }
 

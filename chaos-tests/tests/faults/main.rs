@@ -1,5 +1,5 @@
 //! Short fault-injection runs on clusters of real processes. `README.md` has the commands for the long ones.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod damage;
 mod first_cluster;

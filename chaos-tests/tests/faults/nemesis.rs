@@ -1,5 +1,6 @@
-//! A cluster in its own network namespaces keeps its invariants under several faults, each verified as injected and as healed.
-//! A run leaves nothing behind, however it ends. `portcullis-chaos nemesis` does the same with every fault and in pairs.
+//! Tests that a cluster in network namespaces preserves its invariants under several faults, each verified as injected
+//! and healed. Also tests that a run is cleaned up however it ends. `portcullis-chaos nemesis` covers all faults,
+//! singly and in pairs.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -12,16 +13,17 @@ use portcullis_chaos::program::program;
 use portcullis_test_support::{Missing, take_all_cluster_slots, take_cluster_slot};
 use serde_json::Value;
 
-/// Longest time of a run; one that takes longer is killed, and the test fails.
+/// A run that takes longer is killed, and the test fails.
 const RUN_WITHIN: Duration = Duration::from_secs(480);
-/// Everything of a run that was told to stop, or was killed, is gone by then.
+/// Time allowed for the processes of a stopped or killed run to exit.
 const GONE_WITHIN: Duration = Duration::from_secs(60);
 
-/// A run with these arguments in a folder of temporary files of its own. `None`, with a word why, where there can be none.
+/// Builds a `nemesis` command that uses `temp_dir` for its files. Reports a skip and returns `None` if a prerequisite
+/// is missing.
 fn nemesis(place: &Path, arguments: &[&str]) -> Option<Command> {
     let missing = sandbox::missing();
     if let Some(first) = missing.first() {
-        // Each entry but that for FUSE begins with the name of the prerequisite.
+        // Every message except the FUSE one starts with the name of the prerequisite.
         let prerequisite = match first.split([':', ' ']).next().unwrap() {
             "root" => Missing::Root,
             "namespaces" => Missing::Namespaces,
@@ -50,12 +52,12 @@ fn until<T>(what: &str, within: Duration, mut probe: impl FnMut() -> Option<T>) 
         if let Some(value) = probe() {
             return value;
         }
-        assert!(Instant::now() < end, "{what}: not within {within:?}");
+        assert!(Instant::now() < end, "{what}: timed out after {within:?}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
-/// The end of a run; its output is read by threads of the library, so that it cannot stand at a full pipe.
+/// Waits for the run to exit. Its output is drained meanwhile, so that it cannot block on a full pipe.
 fn output(child: Child) -> Output {
     let id = child.id();
     let (done, waited) = std::sync::mpsc::channel();
@@ -74,7 +76,7 @@ fn kill(process: u32, signal: rustix::process::Signal) {
     rustix::process::kill_process(pid, signal).unwrap();
 }
 
-/// Processes that have this path among their arguments, this one excepted.
+/// Lists the other processes whose command line contains `path`.
 fn processes_with(path: &Path) -> Vec<String> {
     let path = path.to_str().unwrap();
     let mut found = Vec::new();
@@ -89,7 +91,7 @@ fn processes_with(path: &Path) -> Vec<String> {
     found
 }
 
-/// What the machine has of mounts and network devices, as this process sees them.
+/// Returns the host's mounts under `temp_dir` and its network devices.
 fn machine(place: &Path) -> (BTreeSet<String>, BTreeSet<String>) {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
     let place = place.to_str().unwrap();
@@ -112,7 +114,7 @@ fn lines(output: &Output) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
-/// Waits until the cluster of a run is up: all nodes have a process.
+/// Waits until the run has started all its node processes.
 fn is_up(place: &Path) {
     until("the run starts its nodes", Duration::from_secs(60), || {
         let nodes = processes_with(place);
@@ -164,11 +166,11 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
             "{row}"
         );
     }
-    // Else this has shown nothing.
+    // Guard against a vacuous pass.
     assert!(report["writes"]["applied"].as_u64() > Some(300), "{report}");
     assert!(
         report["writes"]["unknown"].as_u64() > Some(0),
-        "faults were felt: {report}"
+        "faults should affect some writes: {report}"
     );
     assert!(
         report["port"]["calls"]["announce"]["applied"].as_u64() > Some(10),
@@ -180,7 +182,7 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
         Some(why) => Missing::Program("etcd").skip(why),
         None => assert_eq!(report["control"]["etcd"]["count"], 1, "{report}"),
     }
-    assert_eq!(lines.len(), 8, "each step has its line");
+    assert_eq!(lines.len(), 8, "expected one line per step, plus the report");
 
     assert_eq!(machine(place.path()), before);
     assert_eq!(processes_with(place.path()), [""; 0]);
@@ -200,20 +202,20 @@ fn a_run_that_is_told_to_stop_or_is_killed_leaves_no_process_mount_or_device_and
     assert_eq!(
         machine(place.path()),
         before,
-        "nothing is added to the machine while it runs"
+        "a run must not add mounts or devices to the host"
     );
     killed.kill().unwrap();
     killed.wait().unwrap();
-    until("its processes are gone", GONE_WITHIN, || {
+    until("the run's processes exit", GONE_WITHIN, || {
         processes_with(place.path()).is_empty().then_some(())
     });
     assert_eq!(machine(place.path()), before);
     let left = folders(place.path());
-    assert_eq!(left.len(), 1, "its folder cannot be removed by who is dead: {left:?}");
+    assert_eq!(left.len(), 1, "a killed run leaves its directory behind: {left:?}");
 
     let stopped = command.spawn().unwrap();
     is_up(place.path());
-    assert!(!left[0].exists(), "the next run has removed it");
+    assert!(!left[0].exists(), "the next run should remove the stale directory");
     kill(stopped.id(), rustix::process::Signal::INT);
     let output = output(stopped);
     let said = String::from_utf8_lossy(&output.stderr);

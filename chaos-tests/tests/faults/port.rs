@@ -1,4 +1,4 @@
-//! A whole-port workload on three real processes keeps all invariants, with and without a killed leader.
+//! Runs the port workload against three node processes and checks all invariants, with and without killing the leader.
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -16,10 +16,10 @@ use portcullis_test_support::take_cluster_slot;
 const WITHIN: Duration = Duration::from_secs(40);
 /// The minimum duration of the load. On a slow machine it continues until the required counts are reached.
 const BUSY: Duration = Duration::from_secs(8);
-/// Port seconds in a real one.
+/// Seconds of port time per real second.
 const SPEED: f64 = 240.0;
 
-/// A port and the cluster that it is a client of.
+/// A cluster and the port workload that runs against it.
 struct Bed {
     cluster: Cluster,
     nodes: Nodes,
@@ -32,7 +32,7 @@ impl Bed {
         let nodes = Nodes::default();
         let options = PortOptions {
             seed,
-            // So few that they come again.
+            // Few enough that containers return during the test.
             containers: 60,
             operator_pause: Duration::from_millis(700),
             ..PortOptions::default()
@@ -92,7 +92,7 @@ impl Bed {
         let history = self.port.stop().await;
         let mut evidence = Evidence::gather(history, &self.nodes, WITHIN).await.unwrap();
         evidence.slack = Duration::from_secs(1);
-        // Every device may try at one node, twice; every actor may run there.
+        // Worst case for one node: every device attaches to it twice, and every actor runs on it.
         let lanes = u64::from(PortOptions::default().lanes);
         evidence.count_loads(lanes * 5 * 2, lanes + u64::from(FUSION_SHARDS) + 1);
         self.cluster.stop().await;
@@ -106,10 +106,10 @@ fn judge(counts: &Counts, evidence: &Evidence) {
     let history = &evidence.history;
     let (operations, orders) = (history.operations.len(), history.orders.len());
     eprintln!(
-        "{operations} operations and {orders} orders were judged in {:?}",
+        "{operations} operations and {orders} orders were checked in {:?}",
         began.elapsed()
     );
-    assert!(operations > 300 && orders > 20, "else this has shown nothing");
+    assert!(operations > 300 && orders > 20, "the history is too short to be meaningful");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -124,7 +124,7 @@ async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_some
     judge(&counts, &evidence);
 }
 
-/// Names the first kind of client activity that has not happened yet.
+/// Fails with the first kind of client activity that has not occurred yet.
 fn every_client_acted(counts: &Counts) -> Result<(), String> {
     let calls = [
         "announce",

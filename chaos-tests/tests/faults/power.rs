@@ -1,5 +1,5 @@
-//! Power loss loses and changes no acknowledged write, provided that disks honour fsync.
-//! `portcullis-chaos power` does the same two hundred times.
+//! Tests that acknowledged writes survive power loss unchanged, provided that disks honour fsync.
+//! `portcullis-chaos power` runs two hundred such cycles.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -55,7 +55,7 @@ async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_tha
         .unwrap();
     assert_eq!(report.violations, [""; 0]);
     assert!(report.passed, "{report:?}");
-    // Else this has shown nothing.
+    // Guard against a vacuous pass.
     assert!(report.applied > 40 && report.readings > 5, "{report:?}");
     assert!(
         all_at_once > 0,
@@ -112,6 +112,6 @@ async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     assert!(!lied.is_empty());
     assert_eq!(
         found, lied,
-        "what was acknowledged on lying disks, and nothing else, is lost"
+        "exactly the writes acknowledged while fsync was ignored should be lost"
     );
 }

@@ -1,5 +1,5 @@
-//! The order of a node's system calls: no acknowledgement before fsync, one fsync for many writes, and a failing disk stops
-//! the node.
+//! Traces system calls to check that a node acknowledges writes only after fsync, batches its fsyncs, and stops when
+//! its disk fails.
 
 use std::path::Path;
 use std::process::Command;
@@ -50,7 +50,7 @@ fn holds(haystack: &[u8], needle: &[u8]) -> bool {
     haystack.windows(needle.len()).any(|window| window == needle)
 }
 
-/// The first sync of the log that began after the announcement of this number was written there.
+/// Returns the first sync of the Raft log that began after write `serial` was appended to it.
 fn covered<'a>(calls: &'a [Call], data: &Path, serial: u64) -> &'a Call {
     let name = equipment(serial);
     let written = calls
@@ -89,8 +89,8 @@ async fn a_lone_node_answers_only_what_it_has_synced_and_syncs_once_for_many() {
     for serial in 0..20 {
         answers.push((serial, applied(&cluster, 1, serial).await));
     }
-    // The client may have an answer before the tracer has seen the end of the call that sent it. An answer after it on the
-    // same connection says that it has.
+    // The client may receive a response before `strace` has logged the call that sent it. One more round trip on the
+    // same connection ensures that the call is in the trace.
     applied(&cluster, 1, 20).await;
     let calls = tracer.finish().await.unwrap();
     check_order(&calls, &data, node.address, &answers);
@@ -112,12 +112,12 @@ async fn a_lone_node_answers_only_what_it_has_synced_and_syncs_once_for_many() {
         log().filter(|call| is_sync(call)).count(),
     );
     eprintln!(
-        "{} answers, {writes} writes to the log, {syncs} syncs of it",
+        "{} responses, {writes} log writes, {syncs} log syncs",
         answers.len()
     );
     assert!(
         syncs > 0 && syncs <= writes,
-        "{syncs} syncs for {writes} writes: one for each batch is enough"
+        "{syncs} syncs for {writes} writes: expected at most one sync per write"
     );
     assert!(
         syncs * 4 <= answers.len(),
@@ -126,7 +126,7 @@ async fn a_lone_node_answers_only_what_it_has_synced_and_syncs_once_for_many() {
     );
 }
 
-/// No answer may be sent before the sync that covers it has returned.
+/// Asserts that each response was sent after the sync covering its write had returned.
 fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answers: &[(u64, Vec<u8>)]) {
     let from = format!("TCP:[{address}->");
     let to_clients = || calls.iter().filter(|call| call.target.starts_with(&from));
@@ -138,11 +138,11 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answe
         .flat_map(|connection| bodies(to_clients().filter(|call| call.target == *connection)))
         .collect();
     for (serial, answer) in answers {
-        // gRPC puts five bytes before a message: a flag and its length.
+        // Skip gRPC's five-byte prefix: the compression flag and the message length.
         let sent = sent
             .iter()
             .find(|sent| sent.data.get(5..) == Some(answer))
-            .unwrap_or_else(|| panic!("the answer to write {serial} was never sent"));
+            .unwrap_or_else(|| panic!("the response to write {serial} was never sent"));
         let sync = covered(calls, data, *serial);
         assert!(
             sync.ended < sent.began,
@@ -164,7 +164,7 @@ async fn a_follower_whose_word_makes_the_majority_has_synced_before_the_client_i
     let leader = cluster.leader(WITHIN).await.unwrap();
     let others: Vec<u64> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     let [follower, dead] = others[..] else {
-        panic!("three nodes")
+        panic!("expected three nodes")
     };
     cluster.kill(&[dead]).await.unwrap();
 
@@ -207,7 +207,7 @@ async fn a_node_whose_log_cannot_be_synced_stops_and_the_others_go_on_without_lo
     load.go();
     load.next_send().await;
 
-    // The kernel tells of a failed write once; a second sync would succeed, and keep nothing.
+    // The kernel reports a write error only once. A retried sync would succeed without persisting the data.
     let out = place.path().join("eio");
     let pid = cluster.nodes[&leader].pid().unwrap();
     let inject = ["-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=1"];
@@ -215,7 +215,7 @@ async fn a_node_whose_log_cannot_be_synced_stops_and_the_others_go_on_without_lo
     let status = cluster.node(leader).ends(WITHIN).await.unwrap();
     let failed = std::time::Instant::now();
     let calls = tracer.finish().await.unwrap();
-    assert!(calls.iter().any(|call| call.result < 0), "a sync has failed: {calls:?}");
+    assert!(calls.iter().any(|call| call.result < 0), "expected a failed sync: {calls:?}");
     let said = cluster.nodes[&leader].said();
     assert!(status.code().is_some_and(|code| code != 0), "{status}:\n{said}");
     let last = said.lines().last().unwrap_or_default();

@@ -1,15 +1,15 @@
 //! Conversions between protobuf and domain types belong in `node/wire`. The server depends on both, so its source is checked.
 //!
-//! A function counts as a conversion if it is named `encode`, `decode`, `encode_*` or `decode_*`, or if it awaits nothing and its
-//! signature, with the header of its `impl`, names both a protobuf type and a domain type. Messages that a handler builds inline are
-//! not detected. The scan relies on rustfmt's layout.
+//! A function counts as a conversion if it is named `encode`, `decode`, `encode_*` or `decode_*`. It also counts if it
+//! has no `.await` and its signature (including the `impl` header) mentions both a protobuf type and a domain type.
+//! Messages that a handler builds inline are not detected. The scan relies on rustfmt's layout.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 const SERVER: &str = "node/server/src";
 
-/// File, function, and why it stays in the server.
+/// Conversions allowed in the server, as (file, function, reason).
 #[rustfmt::skip]
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("actor_ports.rs", "decode", "implements the actors' decoder port by calling wire"),
@@ -65,7 +65,7 @@ fn scan(root: &Path, directory: &Path, found: &mut Vec<(String, String)>) {
     }
 }
 
-/// One message for each conversion without an exception, and for each exception without a conversion.
+/// Returns an error message for each unlisted conversion and each stale exception.
 fn problems(found: &[(String, String)], exceptions: &[(&str, &str, &str)]) -> Vec<String> {
     let found: BTreeSet<_> = found.iter().map(|(file, name)| (&**file, &**name)).collect();
     let allowed: BTreeSet<_> = exceptions.iter().map(|(file, name, _)| (*file, *name)).collect();
@@ -81,7 +81,7 @@ fn problems(found: &[(String, String)], exceptions: &[(&str, &str, &str)]) -> Ve
     misplaced.chain(stale).collect()
 }
 
-/// The names of the conversions in one source file.
+/// Returns the names of the conversion functions in a source file.
 fn conversions(source: &str) -> Vec<String> {
     let lines = code_lines(source);
     let code = lines.join("\n");
@@ -131,7 +131,7 @@ fn function_name(line: &str) -> Option<&str> {
     after.split(['(', '<']).next().filter(|_| is_definition)
 }
 
-/// The name of a crate, and the names that a file imports from it.
+/// Returns the names that `code` imports from `krate`, plus the crate name itself.
 fn imports<'a>(code: &'a str, krate: &'a str) -> BTreeSet<&'a str> {
     let prefix = format!("use {krate}::");
     let trees = code.split(&prefix).skip(1).filter_map(|rest| rest.split(';').next());

@@ -1,10 +1,10 @@
-//! Which package may depend on which, and where the large libraries may appear. The code map of `ARCHITECTURE.md` is the rule.
+//! Checks package dependencies against the code map in `ARCHITECTURE.md`, and restricts where large libraries are used.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{manifest, members, root, sources};
 
-/// Libraries that may appear in these places only.
+/// Libraries and the only packages that may depend on them.
 const CONFINED: &[(&str, &[&str])] = &[
     ("openraft", &["node/consensus"]),
     ("sled", &["node/consensus"]),
@@ -14,15 +14,15 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("parquet", &["node/lake"]),
     ("voprf", &["node/sharing"]),
     ("ractor", &["actors"]),
-    // It replaces clock and entropy of the C library in whatever links it.
+    // Overrides the C library's clock and entropy functions in any binary that links it.
     ("mad-turmoil", &["chaos-tests/sim"]),
     ("turmoil", &["chaos-tests/sim"]),
 ];
 
-/// What the pure core must not depend on.
+/// Crates that the pure domain crate must not depend on.
 const BANNED_FROM_DOMAIN: &[&str] = &["serde", "tokio", "rand", "prost", "tonic", "futures", "tracing"];
 
-/// Dependencies that end up in the product; those of tests may reach further.
+/// Returns the normal and build dependencies. Dev-dependencies are unrestricted.
 fn dependencies(manifest: &toml::Table) -> BTreeSet<String> {
     ["dependencies", "build-dependencies"]
         .iter()
@@ -31,7 +31,7 @@ fn dependencies(manifest: &toml::Table) -> BTreeSet<String> {
         .collect()
 }
 
-/// The rows of the code map: for each directory, its package and the packages that it depends on.
+/// Parses the code map into each directory's package name and workspace dependencies.
 fn code_map() -> BTreeMap<String, (String, BTreeSet<String>)> {
     let page = std::fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
     let row = |line: &str| {
@@ -111,7 +111,7 @@ fn the_domain_stays_pure() {
     }
 }
 
-/// Mutation points reach a build only through dev-dependencies, or through a feature that the command names.
+/// Mutants may be enabled only by dev-dependencies or by an explicit `--features` flag.
 #[test]
 fn nothing_that_is_shipped_is_built_with_mutants() {
     let has_mutants = |edges: &str| {
@@ -125,7 +125,7 @@ fn nothing_that_is_shipped_is_built_with_mutants() {
         String::from_utf8_lossy(&tree.stdout).contains("mutants")
     };
     assert!(!has_mutants("normal,build"), "`cargo build` compiles the mutants");
-    assert!(has_mutants("normal,build,dev"), "mutation tests need a second build");
+    assert!(has_mutants("normal,build,dev"), "test builds should include the mutants");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn protobuf_meets_the_domain_only_in_wire() {
         let all = dependencies(&manifest(directory));
         assert!(
             !all.contains("prost") && !all.contains("tonic"),
-            "{directory} knows protobuf"
+            "{directory} depends on prost or tonic"
         );
     }
 }

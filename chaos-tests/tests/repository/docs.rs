@@ -1,15 +1,15 @@
-//! Links and file names in the documentation resolve, and no page has a machine-specific path. Errors name page and line.
-//! The manual is complete and stays short.
+//! Checks the documentation for broken links, missing files and machine-specific paths, reporting page and line. Also
+//! checks the manual's table of contents and word limit.
 
 use std::path::Path;
 
-/// Names that end so are files of the repository.
+/// A word with one of these extensions is treated as a reference to a repository file.
 const ENDINGS: [&str; 5] = [".md", ".toml", ".proto", ".py", ".rs"];
 
-/// Where people and build machines keep their own things. Nobody else finds a file there.
+/// Path prefixes that are specific to a developer's or build machine.
 const MACHINES: [&str; 3] = ["/home/", "/Users/", "C:\\"];
 
-/// Every file of the repository, by its path from the root and with what it says if it is a page.
+/// Repository files: the path relative to the root and, for Markdown files, the content.
 type Files = Vec<(String, Option<String>)>;
 
 #[test]
@@ -21,7 +21,7 @@ fn documents_name_only_what_is_there() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
-/// The pages of the users' manual, by their paths below `docs/`.
+/// Returns the user manual's pages as (path relative to `docs/`, content).
 fn manual() -> Vec<(String, String)> {
     let mut files = Files::new();
     collect(&crate::root().join("docs"), "", &mut files);
@@ -89,7 +89,7 @@ fn what_is_not_there_is_told_with_page_and_line() {
         "docs/sub/b.md:3: there is no gone.toml",
         "docs/sub/b.md:5: there is no src/gone.py",
         "docs/sub/b.md:7: there is no src/lost.toml",
-        "docs/sub/b.md:8: /home/ is a place on somebody's machine",
+        "docs/sub/b.md:8: /home/ is a machine-specific path",
         "docs/sub/b.md:10: there is no lost.md",
         "docs/sub/b.md:10: there is no src/lost",
     ];
@@ -102,7 +102,7 @@ fn collect(folder: &Path, prefix: &str, files: &mut Files) {
         let name = entry.file_name().into_string().unwrap();
         let path = format!("{prefix}{name}");
         if entry.file_type().unwrap().is_dir() {
-            // What a build leaves, and what belongs to tools.
+            // Skip build output and hidden tool directories.
             if name != "target" && !name.starts_with('.') {
                 collect(&entry.path(), &format!("{path}/"), files);
             }
@@ -117,12 +117,12 @@ fn collect(folder: &Path, prefix: &str, files: &mut Files) {
 
 fn faults(page: &str, text: &str, files: &Files) -> Vec<String> {
     let mut found = Vec::new();
-    // Code between backquotes may go over the end of a line, but not over that of a paragraph.
+    // Inline code may span lines, but not paragraphs.
     let (mut block, mut code) = (false, false);
     for (number, line) in text.lines().enumerate() {
         let mut tell = |what: String| found.push(format!("{page}:{}: {what}", number + 1));
         for machine in MACHINES.iter().filter(|machine| line.contains(**machine)) {
-            tell(format!("{machine} is a place on somebody's machine"));
+            tell(format!("{machine} is a machine-specific path"));
         }
         if line.trim_start().starts_with("```") {
             (block, code) = (!block, false);
@@ -144,15 +144,15 @@ fn faults(page: &str, text: &str, files: &Files) -> Vec<String> {
     found
 }
 
-/// Files and folders that code names and that are not there. A file without a folder may be one of the reader's own,
-/// unless it stands alone.
+/// Returns an error for each nonexistent path mentioned in `code`. A bare file name may refer to the user's own file,
+/// so it is checked only if it is the entire code span.
 fn missing<'a>(code: &'a str, alone: bool, files: &'a Files) -> impl Iterator<Item = String> + 'a {
     code.split_whitespace()
         .map(|word| word.trim_end_matches('/'))
         .filter(move |word| {
             let (first, rest) = word.split_once('/').unwrap_or(("", ""));
             let file = ENDINGS.iter().any(|ending| word.ends_with(ending)) && (alone || !rest.is_empty());
-            // With a number behind it, it is a name such as that of an actor.
+            // A numeric suffix indicates an identifier, such as an actor's name, rather than a path.
             let below = !first.is_empty() && rest.parse::<u64>().is_err() && is_there(first, files);
             (file || below) && !word.starts_with(['/', '.'])
         })
@@ -163,7 +163,7 @@ fn missing<'a>(code: &'a str, alone: bool, files: &'a Files) -> impl Iterator<It
         .map(|word| format!("there is no {word}"))
 }
 
-/// Whether this is a file or a folder, by its path from the root.
+/// Returns true if `path`, relative to the root, is a file or directory.
 fn is_there(path: &str, files: &Files) -> bool {
     let folder = format!("{path}/");
     files
@@ -171,7 +171,7 @@ fn is_there(path: &str, files: &Files) -> bool {
         .any(|(known, _)| known == path || known.starts_with(&folder))
 }
 
-/// What is wrong with a link, if it leads to the repository.
+/// Returns an error message if a link within the repository is broken.
 fn broken(page: &str, link: &str, files: &Files) -> Option<String> {
     if link.contains("://") {
         return None;
@@ -200,7 +200,7 @@ fn broken(page: &str, link: &str, files: &Files) -> Option<String> {
     (!known).then(|| format!("{target} has no heading #{heading}"))
 }
 
-/// What a heading is called in links.
+/// Converts a heading to its link anchor.
 fn anchor(heading: &str) -> String {
     let name = heading.trim_start_matches('#').trim().to_lowercase();
     name.chars()

@@ -1,7 +1,7 @@
 //! Fails on an import cycle between the top-level modules ("groups") of any crate in the workspace.
 //!
-//! A group is what stands directly in `src`: a folder with all that is in it, or a single file. `lib.rs` and `main.rs` are none:
-//! they name the others. What only tests import does not count.
+//! A group is a file or directory directly under `src`, other than the crate roots `lib.rs` and `main.rs`. Imports in
+//! test code are ignored.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
@@ -57,10 +57,10 @@ fn a_cycle_is_found_through_reexports_and_relative_paths_and_is_named_with_its_f
     }
 }
 
-/// For each group those that it imports, and a file that does so.
+/// Maps each group to the groups it imports, each with one file that contains the import.
 type Imports = BTreeMap<String, BTreeMap<String, String>>;
 
-/// All sources below a folder, with their paths in it.
+/// Recursively collects the Rust files in `dir` as (relative path, content).
 fn read(folder: &Path, within: &str, sources: &mut Vec<(String, String)>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -91,7 +91,7 @@ fn imports(sources: &[(String, String)]) -> Imports {
         !rests.into_iter().any(|rest| rest.starts_with(['.', '/']))
     });
 
-    // `crate::Name` means the group that the face has the name from.
+    // Resolve `crate::Name` to the group from which the crate root re-exports it.
     let mut groups = BTreeMap::new();
     for (_, tokens) in parsed.iter().filter(|(file, _)| is_face(file)) {
         for at in (0..tokens.len()).filter(|at| tokens[*at] == "use") {
@@ -126,12 +126,12 @@ fn is_relative(part: &str) -> bool {
     ["crate", "self", "super"].contains(&part)
 }
 
-/// What a file names directly in the root of its crate, by `crate::` or by enough of `super::`.
+/// Returns the crate-root names that a file refers to, through `crate::` or a chain of `super::`.
 fn names_at_root(file: &str, tokens: &[String]) -> Vec<String> {
     let module = file.trim_end_matches(".rs").trim_end_matches("/mod");
     let depth = module.split('/').count();
     let mut names = Vec::new();
-    // Braces that are open, and whether each is that of a module.
+    // One entry per open brace: true if it opens an inline module.
     let mut open = Vec::new();
     let mut at = 0;
     while at < tokens.len() {
@@ -156,7 +156,8 @@ fn names_at_root(file: &str, tokens: &[String]) -> Vec<String> {
     names
 }
 
-/// All paths of the tree that begins here, as in `a::{b, c::d as e}`, each with its last name as it is known from here on.
+/// Expands the use tree at `pos`, such as `a::{b, c::d as e}`, into full paths. An alias is appended as the last
+/// segment.
 fn tree(tokens: &[String], at: &mut usize) -> Vec<Vec<String>> {
     let mut path: Vec<String> = Vec::new();
     while let Some(token) = tokens.get(*at) {
@@ -188,7 +189,7 @@ fn tree(tokens: &[String], at: &mut usize) -> Vec<Vec<String>> {
     vec![path]
 }
 
-/// Leaves out what is under `#[cfg(test)]`. Also returns the names of modules in files of their own that are.
+/// Removes `#[cfg(test)]` items. Also returns the names of the removed `mod name;` declarations.
 fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
     const TEST: [&str; 7] = ["#", "[", "cfg", "(", "test", ")", "]"];
     let (mut kept, mut modules) = (Vec::new(), Vec::new());
@@ -215,9 +216,9 @@ fn without_tests(tokens: &[String]) -> (Vec<String>, Vec<String>) {
             at += 1;
             let ends = match token.as_str() {
                 ";" => true,
-                // A field, an argument.
+                // A comma ends a field or an argument.
                 "," => !is_item,
-                // `use a::{b};` goes on.
+                // In `use a::{b};`, the item continues after the brace.
                 "}" => tokens.get(at).is_none_or(|next| next != ";"),
                 _ => false,
             };
@@ -239,7 +240,8 @@ fn is_name(token: &str) -> bool {
     token.starts_with(|first: char| first == '_' || first.is_alphabetic())
 }
 
-/// Names, `::`, and single signs. Comments and texts are left out.
+/// Splits source into identifiers, `::` and single punctuation characters. Skips comments, and string and character
+/// literals.
 fn tokens(text: &str) -> Vec<String> {
     let mut tokens = Vec::new();
     let mut rest = text;
@@ -256,7 +258,7 @@ fn tokens(text: &str) -> Vec<String> {
         } else if first == '"' {
             quoted(rest, '"')
         } else if first == '\'' {
-            // A character, or a lifetime.
+            // Either a character literal or a lifetime.
             let is_character = rest[1..].starts_with('\\') || rest.chars().nth(2) == Some('\'');
             if is_character { quoted(rest, '\'') } else { 1 }
         } else if name > 0 {
@@ -272,7 +274,7 @@ fn tokens(text: &str) -> Vec<String> {
     tokens
 }
 
-/// Length of a comment, which may hold others.
+/// Returns the length of the possibly nested block comment at the start of `text`.
 fn comment(text: &str) -> usize {
     let (mut at, mut depth) = (0, 0);
     while let Some(sign) = text[at..].chars().next() {
@@ -286,7 +288,7 @@ fn comment(text: &str) -> usize {
     at
 }
 
-/// Length of a text like `r#"..."#`, if one begins here.
+/// Returns the length of the raw string literal at the start of `text`, if there is one.
 fn raw_text(text: &str) -> Option<usize> {
     let hashes = text.strip_prefix("br").or_else(|| text.strip_prefix('r'))?;
     let content = hashes.trim_start_matches('#');
@@ -296,7 +298,7 @@ fn raw_text(text: &str) -> Option<usize> {
     Some(text.len() - content.len() + length)
 }
 
-/// Length of what stands between two quotes, with them.
+/// Returns the length of the literal at the start of `text`, including its quotes.
 fn quoted(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, sign) in text.char_indices().skip(1) {
@@ -308,7 +310,7 @@ fn quoted(text: &str, quote: char) -> usize {
     text.len()
 }
 
-/// The shortest cycle, if there is one.
+/// Formats the shortest import cycle, if there is one.
 fn shortest_cycle(imports: &Imports) -> Option<String> {
     let cycles = imports.keys().filter_map(|group| way_back(imports, group));
     let cycle = cycles.min_by_key(Vec::len)?;
@@ -320,7 +322,7 @@ fn shortest_cycle(imports: &Imports) -> Option<String> {
     Some(steps.collect::<String>() + cycle[0])
 }
 
-/// The shortest way from a group over others back to itself.
+/// Finds the shortest cycle through `start` by breadth-first search.
 fn way_back<'a>(imports: &'a Imports, start: &'a String) -> Option<Vec<&'a String>> {
     let mut ways = VecDeque::from([vec![start]]);
     let mut seen = BTreeSet::new();

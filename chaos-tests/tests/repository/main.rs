@@ -1,5 +1,5 @@
 //! Checks of the repository itself: manifests, module structure and documentation.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod conversions;
 mod dependencies;

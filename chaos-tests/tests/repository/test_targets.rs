@@ -38,7 +38,7 @@ fn assert_none(files: &[PathBuf], has_test: fn(&str) -> bool, member: &str, key:
     }
 }
 
-/// The files of a binary beside a library: its root and the modules that the root declares.
+/// Returns the files of a binary that shares `src` with a library: its root and the modules declared there.
 fn binary_sources(main: PathBuf, all: &[PathBuf]) -> Vec<PathBuf> {
     let text = std::fs::read_to_string(&main).unwrap();
     let modules: Vec<PathBuf> = text

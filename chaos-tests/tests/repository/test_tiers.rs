@@ -1,10 +1,10 @@
-//! Every test runs somewhere: in the default tier, in a slow suite of `.ci/suites.toml`, or by a documented manual command.
+//! Checks that every test is in the default tier, in a slow suite of `.ci/suites.toml`, or marked as manual.
 
 use crate::{members, root, sources};
 
 /// Tests in these directories start processes, so they are slow unless `.ci/suites.toml` lists them as default.
 const PROCESS_TESTS: [&str; 3] = ["node/tests/", "chaos-tests/tests/faults/", "chaos-tests/sim/tests/"];
-/// A longer suite would crowd the others out of the budget.
+/// A longer suite would leave too little of the CI time budget for the others.
 const SUITE_SECONDS_MAX: i64 = 240;
 
 fn tiers() -> toml::Table {
@@ -16,7 +16,7 @@ fn strings(list: &toml::Value) -> impl Iterator<Item = &str> {
     list.as_array().unwrap().iter().map(|one| one.as_str().unwrap())
 }
 
-/// The tests of a source file: each function's name, and its `ignore` attribute if it has one.
+/// Returns the name and `ignore` attribute, if any, of each test in a source file.
 fn tests(source: &str) -> Vec<(&str, Option<&str>)> {
     let (mut found, mut is_test, mut ignore) = (Vec::new(), false, None);
     for line in source.lines().map(str::trim) {

@@ -1,2 +1,5 @@
-//! No code. The manifest enables every third-party feature that any package of the workspace enables. Each package has this one
-//! as a dev-dependency, so `cargo test -p` reuses what `cargo test --workspace` has compiled. Release builds do not include it.
+//! Unifies third-party features across the workspace. This crate has no code; see its `Cargo.toml`, which enables every
+//! feature that any package uses.
+//!
+//! Every package has this crate as a dev-dependency, so `cargo test -p` reuses the artifacts of
+//! `cargo test --workspace`. Release builds do not include it.

@@ -1,11 +1,11 @@
-//! Radiation records as N42.42 documents, in both editions.
+//! Generates synthetic N42.42 documents in the 2006 and 2012 editions.
 
 use std::fmt::Write as _;
 
 use super::noise::Noise;
 
-/// The counts of a spectrum as text: falling with energy, so that most are small. With `zeros_counted`, a run of zeros is
-/// written as its length, as instruments do.
+/// Formats a spectrum whose counts fall with energy, so that most are small. `compress_zeros` run-length encodes zeros,
+/// as instruments do.
 fn channel_data(noise: &mut Noise, channels: usize, zeros_counted: bool) -> String {
     let mut text = String::new();
     let mut zeros = 0;
@@ -31,7 +31,7 @@ fn channel_data(noise: &mut Noise, channels: usize, zeros_counted: bool) -> Stri
     text
 }
 
-/// A pass in the form of 2006.
+/// Generates a pass in the 2006 edition.
 pub fn form_2006(noise: &mut Noise, samples: usize, detectors: usize, channels: usize, zeros_counted: bool) -> String {
     let compression = if zeros_counted {
         " Compression=\"CountedZeroes\""
@@ -63,7 +63,7 @@ pub fn form_2006(noise: &mut Noise, samples: usize, detectors: usize, channels: 
     text
 }
 
-/// A pass in the form of 2012.
+/// Generates a pass in the 2012 edition.
 pub fn form_2012(noise: &mut Noise, samples: usize, detectors: usize, channels: usize, zeros_counted: bool) -> String {
     let compression = if zeros_counted {
         " compressionCode=\"CountedZeroes\""

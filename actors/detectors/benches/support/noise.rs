@@ -1,10 +1,10 @@
-//! Repeatable noise.
+//! Deterministic random numbers for benchmarks and tests.
 
-/// Deviates of a small generator (SplitMix64).
+/// A SplitMix64 random number generator.
 pub struct Noise(pub u64);
 
 impl Noise {
-    /// The next 64 bits.
+    /// Returns the next 64 random bits.
     pub fn bits(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -13,21 +13,21 @@ impl Noise {
         z ^ (z >> 31)
     }
 
-    /// Below `end`, which is at least 1.
+    /// Returns an integer in `0..end`, or 0 if `end` is 0.
     pub fn below(&mut self, end: usize) -> usize {
         (self.bits() % end.max(1) as u64) as usize
     }
 
-    /// Even between 0 and 1.
+    /// Returns a uniform value in `0.0..1.0`.
     pub fn unit(&mut self) -> f64 {
         (self.bits() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// Of mean 0 and deviation 1 (Box-Muller).
+    /// Returns a standard normal value (Box-Muller).
     pub fn normal(&mut self) -> f64 {
         (-2.0 * (1.0 - self.unit()).ln()).sqrt() * (std::f64::consts::TAU * self.unit()).cos()
     }
-    /// Poisson by inversion for small means, by the normal approximation for large ones.
+    /// Returns a Poisson count, using Knuth's method for small means and the normal approximation for large ones.
     pub fn poisson(&mut self, mean: f64) -> u64 {
         if mean > 50.0 {
             return (mean + self.normal() * mean.sqrt()).round().max(0.0) as u64;

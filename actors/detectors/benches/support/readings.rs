@@ -1,4 +1,4 @@
-//! Readings of each kind as a working device sends them, made from the physics that they stand for.
+//! Generates fault-free readings for each kind of detector from simple physical models.
 
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::{
@@ -22,8 +22,8 @@ pub fn bananas() -> Manifest {
     }
 }
 
-/// A sample of a portal: `detectors` of `channels` channels from 0 to 3 MeV, background that falls with energy, the line of
-/// potassium, and two neutrons.
+/// Generates a portal sample covering 0 to 3 MeV, with a background that falls with energy, the potassium line and two
+/// neutrons.
 pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usize) -> RadiationSample {
     let kev = 3_000.0 / channels as f64;
     let real_time_us = (real_s * 1e6) as u64;
@@ -69,8 +69,8 @@ pub fn radiation(noise: &mut Noise, real_s: f64, detectors: usize, channels: usi
     }
 }
 
-/// Eight magnetometers, four on each side of the lane, `samples` samples, and a crate of arms of 30 A m2 beside tractor and
-/// chassis. Fields are those of dipoles along the direction of the field of the Earth.
+/// Generates a profile from eight magnetometers, four on each side of the lane. The sources are the tractor, the
+/// chassis and a 30 A m2 crate of weapons, modelled as dipoles and projected onto the direction of the Earth's field.
 pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
     const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
     const NOISE_PT: f64 = 200.0;
@@ -119,7 +119,8 @@ pub fn magnetic(noise: &mut Noise, samples: usize) -> MagneticProfile {
     }
 }
 
-/// Echoes of 48 samples at 100 kHz every 500 us at the carrier of RDX, and a reference of as many samples as 20 echoes.
+/// Generates an NQR echo train at the RDX frequency: 48 samples per echo at 100 kHz, one echo every 500 us. The
+/// reference is 20 echoes long.
 pub fn resonance(noise: &mut Noise, echoes: u32) -> NqrWaveform {
     const LENGTH: u32 = 48;
     let mut samples = |count: u32| -> Vec<Iq> {
@@ -147,7 +148,8 @@ pub fn resonance(noise: &mut Noise, echoes: u32) -> NqrWaveform {
     }
 }
 
-/// Strips of 100 columns of a 20-foot container at this pitch, half full of even goods with a block in them.
+/// Generates an image of a 20-foot container in 100-column strips. The container is half full of uniform cargo with a
+/// denser block inside.
 pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
     let columns = 6_460_000 / pitch_um;
     let rows = 2_400_000 / pitch_um;
@@ -190,7 +192,7 @@ pub fn image(pitch_um: u32) -> Vec<ImageStrip> {
         .collect()
 }
 
-/// A blank and a swab of one sign, 1,500 points each, with cocaine on the swab, and an alarm of the instrument.
+/// Generates a blank and a cocaine swab in positive polarity, each with 1,500 points and an instrument alarm.
 pub fn swabs() -> Vec<IonMobility> {
     const EXPECTED_NS: u64 = 12_000_000;
     let of = |purpose: SwabPurpose, peaks: &[(f64, f64)]| {

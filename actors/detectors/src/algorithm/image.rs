@@ -1,19 +1,19 @@
-//! The strips of a pass as one row-major image.
+//! Assembles the strips of a pass into one row-major image.
 
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{EnergyImage, ImageStrip, TRANSMISSION_FULL};
 
 use crate::radiography::{Corners, RadiographyInterpreter, View};
 
-/// The most pixels of an image, over all energies. A lane accepts fewer from one sensor.
+/// Maximum pixels per image, summed over all energies. A lane's limit per sensor is lower.
 pub const PIXELS_MAX: usize = 32 << 20;
 
 /// A whole transmission image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Image {
-    /// Columns, numbered as in the strips.
+    /// Number of columns. Column indices match those of the strips.
     pub columns: usize,
-    /// Rows, top first.
+    /// Number of rows. Row 0 is at the top.
     pub rows: usize,
     /// Beam energy of each channel in keV, lowest first.
     pub energies_kev: Vec<u32>,
@@ -23,17 +23,18 @@ pub struct Image {
     pub pixels: Vec<u16>,
     /// Column, row, width and height of each container that was located.
     pub containers: Vec<[u32; 4]>,
-    /// From where it was taken.
+    /// The direction from which the image was taken.
     pub view: View,
-    /// The front of the container is at its first column.
+    /// Whether the front of the container is on the left of the image.
     pub front_at_left: bool,
 }
 
 impl Image {
-    /// Joins strips in any order and applies their dark and air references. Of a repeated column the first counts.
+    /// Joins strips given in any order and applies their dark and air references. If strips overlap, the first one
+    /// wins.
     ///
     /// # Errors
-    /// When there is no strip, the strips do not fit together, or the image has more than [`PIXELS_MAX`] pixels.
+    /// Fails if `strips` is empty, a strip is malformed or mismatched, or the image exceeds [`PIXELS_MAX`] pixels.
     pub fn of(strips: &[&ImageStrip], view: View, manifest: &Manifest) -> Result<Self, String> {
         let first = strips.first().ok_or("the scanner sent no image")?;
         let geometry = |strip: &ImageStrip| (strip.height, strip.column_um, strip.row_um, strip.energies.len());
@@ -80,8 +81,8 @@ impl Image {
         })
     }
 
-    /// Size and position of a rectangle, in the words of every finding about an image. Distances count from the image's edges if
-    /// no container was located.
+    /// Describes a rectangle's size and position in the format shared by all image findings. Distances are measured
+    /// from the image's edges if no container was located.
     pub(super) fn place(&self, [column, row, width, height]: [u32; 4]) -> String {
         let (right, bottom) = (column.saturating_add(width), row.saturating_add(height));
         let holding = self

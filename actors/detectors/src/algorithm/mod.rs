@@ -1,7 +1,7 @@
-//! External algorithms: what a model is given, and the evidence that its result becomes.
+//! Prepares the input for external algorithms and converts their results into evidence.
 //!
-//! The evidence holds the raw score, which the policy calibrates, so a decision is re-derived without the model server. A failure
-//! becomes evidence that could not see, with the cause as a finding.
+//! The evidence stores the raw score, which the policy calibrates, so a decision can be re-derived without the model
+//! server. A failure becomes inconclusive (`Shielded`) evidence, with the cause as a finding.
 
 mod image;
 mod result;
@@ -25,24 +25,24 @@ use crate::radiography::View;
 /// One version of a model on a model server. Its text form is `NAME:VERSION`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Model {
-    /// Its name on the server.
+    /// The model's name on the server.
     pub name: String,
-    /// Its version.
+    /// The model's version.
     pub version: String,
 }
 
-/// An external algorithm of a policy.
+/// An external algorithm configured in a policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Algorithm {
-    /// The modality of its evidence.
+    /// The modality of the evidence that the algorithm produces.
     pub kind: Modality,
-    /// What computes the score.
+    /// The model that computes the score.
     pub model: Model,
-    /// The modality of the sensors whose readings it gets.
+    /// The modality of the sensors that supply the input.
     pub input: Modality,
 }
 
-/// What one sensor gives a model in one pass.
+/// The model input from one sensor in one pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
     /// An X-ray image.
@@ -51,12 +51,12 @@ pub enum Input {
     Readings(Vec<Vec<u8>>),
 }
 
-/// Runs models for code that is not asynchronous.
+/// A blocking interface for running models.
 pub trait Scorer: Sync {
-    /// Blocks until there is a result or a timeout.
+    /// Scores `input`, blocking until the model responds or times out.
     ///
     /// # Errors
-    /// Whenever there is no valid result from this version of the model.
+    /// Fails unless the requested model version returns a valid result.
     fn score(&self, model: &Model, input: &Input) -> Result<Output, Failure>;
 }
 
@@ -80,7 +80,7 @@ impl FromStr for Model {
     }
 }
 
-/// The external algorithms of a policy.
+/// Returns the external algorithms configured in `policy`.
 pub fn of(policy: &Policy) -> impl Iterator<Item = Algorithm> {
     policy.sensor_kinds.iter().filter_map(|kind| {
         let algorithm = kind.algorithm.as_ref()?;
@@ -101,10 +101,10 @@ impl Input {
         matches!(content, ReadingContent::ImageStrip(_) | ReadingContent::Opaque(_))
     }
 
-    /// The input from the readings of a sensor of this modality.
+    /// Builds the input from a sensor's readings.
     ///
     /// # Errors
-    /// When there are none, or strips do not make an image.
+    /// Fails if there are no usable readings, or the strips do not form a valid image.
     pub fn of(readings: &[ReadingContent], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
         let (mut strips, mut opaque) = (Vec::new(), Vec::new());
         for reading in readings {
@@ -121,10 +121,10 @@ impl Input {
         }
     }
 
-    /// The input from the strips of an X-ray image.
+    /// Builds the input from the strips of an X-ray image.
     ///
     /// # Errors
-    /// When they do not make an image.
+    /// Fails if the strips do not form a valid image.
     pub fn image(strips: &[ImageStrip], modality: Modality, manifest: &Manifest) -> Result<Self, Failure> {
         Self::of_strips(&Vec::from_iter(strips), modality, manifest)
     }
@@ -140,7 +140,8 @@ impl Input {
 }
 
 impl Algorithm {
-    /// The evidence of a result for the readings behind `sensor`. It names the same readings, and sees no better than the sensor.
+    /// Converts a model's result into evidence. The evidence refers to the same readings as `sensor`, and its `Ability`
+    /// is never better than the sensor's.
     pub fn evidence(&self, sensor: &Evidence, result: Result<(&Input, Output), Failure>) -> Evidence {
         let (sample, seen) = sensor
             .total()
@@ -152,7 +153,7 @@ impl Algorithm {
         let (score, ability, findings) = match scored {
             Ok((score, findings)) => (Some(score), seen, findings),
             Err(Failure { cause, detail }) => {
-                // The text comes from another process, and goes into logs and terminals.
+                // Strip control characters: the text comes from another process and ends up in logs and terminals.
                 let detail = format!("{}: {detail}", self.model).replace(char::is_control, " ");
                 let failed = Finding::new(FindingCode::AlgorithmFailed, cause.as_str(), detail);
                 (None, Ability::Shielded, vec![failed])
@@ -202,7 +203,8 @@ impl Algorithm {
     }
 }
 
-/// Adds the evidence of algorithms to that of the sensors. That of opaque readings replaces the sensor's own, and keeps its findings.
+/// Adds the algorithms' evidence to the sensors' evidence. For opaque readings, the algorithm's evidence replaces the
+/// sensor's and inherits its findings.
 pub fn merge(evidence: &mut Vec<Evidence>, scored: Vec<Evidence>) {
     for mut one in scored {
         let same_source = |own: &&mut Evidence| (own.modality, &own.readings) == (one.modality, &one.readings);
@@ -217,7 +219,7 @@ pub fn merge(evidence: &mut Vec<Evidence>, scored: Vec<Evidence>) {
     }
 }
 
-/// The evidence of every algorithm of a policy that reads this sensor, as a lane would record it.
+/// Runs each of the policy's algorithms that uses this sensor, and returns the evidence that a lane would record.
 pub fn screen(
     policy: &Policy,
     scorer: Option<&dyn Scorer>,

@@ -1,8 +1,8 @@
-//! What an external algorithm returns, or why it did not.
+//! The output and error types of external algorithms.
 
 use std::fmt;
 
-/// The regions of one result that are kept: those with the highest scores.
+/// Maximum number of regions per result. The highest-scoring regions are kept.
 pub const REGIONS_MAX: usize = 8;
 
 /// A valid result.
@@ -14,7 +14,7 @@ pub struct Output {
     pub regions: Vec<Region>,
 }
 
-/// A rectangle inside the image, in pixels of its strips.
+/// A rectangle marked by the model, in image pixels.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Region {
     /// Column, row, width and height.
@@ -23,12 +23,12 @@ pub struct Region {
     pub score: f64,
 }
 
-/// Why there is no result.
+/// A failure to get a valid result from a model.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     /// The class of the failure.
     pub cause: Cause,
-    /// What happened, for a person. It goes into the decision log, so it never has a token.
+    /// A human-readable description. It is stored in the decision log, so it must never contain an access token.
     pub detail: String,
 }
 
@@ -39,15 +39,15 @@ pub enum Cause {
     NotConfigured,
     /// The connection failed or was lost.
     Unreachable,
-    /// The server did not answer in time.
+    /// The server did not respond in time.
     Timeout,
     /// Too many requests were waiting.
     Overloaded,
     /// The server refused the token, or the token file is unusable.
     Unauthorized,
-    /// The server does not have this version of the model, or another model answered.
+    /// The server does not have this model version, or the response came from another model.
     WrongModel,
-    /// The readings do not make an input that the model takes.
+    /// The readings cannot be converted into a valid model input.
     BadInput,
     /// The server reported an error.
     ServerError,
@@ -56,7 +56,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// The word in findings and metrics.
+    /// Returns the label used in findings and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NotConfigured => "not_configured",
@@ -71,7 +71,7 @@ impl Cause {
         }
     }
 
-    /// A failure of this class.
+    /// Creates a failure with this cause.
     pub fn because(self, detail: impl Into<String>) -> Failure {
         Failure {
             cause: self,

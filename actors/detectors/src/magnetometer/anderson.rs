@@ -1,14 +1,15 @@
-//! The field of a dipole along a straight line, in Anderson's functions.
+//! Expresses the field of a dipole along a straight line in terms of Anderson functions.
 //!
-//! Along a line, any component of the field of a dipole is a sum of three functions of w, the distance along the line
-//! from the closest point in units of the distance R at the closest point: w^n / (1 + w^2)^(5/2) with n = 0, 1, 2
-//! (J. E. Anderson, Magnetic airborne detector frequency responses, Naval Air Development Center, 1949). Made orthonormal
-//! over the whole line, they are the basis in which a passing dipole is detected by its energy (Ginzburg, Frumkis and
-//! Kaplan, Sensors and Actuators A 102 (2002) 67).
+//! Let R be the distance at closest approach, and w the distance along the line from that point, in units of R. Every
+//! component of the field is a linear combination of w^n / (1 + w^2)^(5/2) for n = 0, 1, 2 (J. E. Anderson, Magnetic
+//! airborne detector frequency responses, Naval Air Development Center, 1949).
+//!
+//! Orthonormalised over the whole line, these functions form the basis for energy detection of a passing dipole
+//! (Ginzburg, Frumkis and Kaplan, Sensors and Actuators A 102 (2002) 67).
 
 use multiversion::multiversion;
 
-/// The three functions at `w`.
+/// Evaluates the three Anderson functions at `w`.
 #[inline(always)]
 fn functions(w: f64) -> [f64; 3] {
     let square = 1.0 + w * w;
@@ -16,8 +17,8 @@ fn functions(w: f64) -> [f64; 3] {
     [first, first * w, first * w * w]
 }
 
-/// The same subspace, orthonormal over the whole line. With a, b the inner products of the functions (35 pi/128, 5 pi/128
-/// and 3 pi/128 for powers 0, 2 and 4 of w), the third one is the second even one without its part along the first.
+/// Evaluates the Anderson functions after orthonormalisation over the whole line. Their inner products are 35 pi/128, 5
+/// pi/128 and 3 pi/128 for powers 0, 2 and 4 of w. Gram-Schmidt removes the third function's component along the first.
 pub(super) fn orthonormal(w: f64) -> [f64; 3] {
     use std::f64::consts::PI;
     let [first, second, third] = functions(w);
@@ -30,16 +31,18 @@ pub(super) fn orthonormal(w: f64) -> [f64; 3] {
 
 /// A dipole that passes a sensor on a straight line.
 pub(super) struct Passing {
-    /// What a unit moment along each axis puts onto the three functions, in picotesla for a moment of 1 A m2.
+    /// For each axis, the coefficients of the three functions for a moment of 1 A m2, in picotesla.
     coefficients: [[f64; 3]; 3],
-    /// Distance at the closest point, metres.
+    /// Distance at closest approach, in metres.
     closest: f64,
 }
 
 impl Passing {
-    /// `across` is the vector from the dipole to the closest point of the line through the sensor, metres, without a part
-    /// along the lane; `earth` is the direction of the field that is measured along. From
-    /// B = mu0/4pi (3 r (m r) / r^5 - m / r^3) and mu0/4pi = 1e-7 T m / A. None for a dipole on the line itself.
+    /// Derives the coefficients from B = mu0/4pi (3 r (m r) / r^5 - m / r^3), with mu0/4pi = 1e-7 T m / A. Returns
+    /// `None` if the dipole lies on the sensor's line.
+    ///
+    /// `across` is the offset from the dipole to the sensor perpendicular to the lane, in metres. `earth` is the
+    /// direction along which the field is measured.
     pub(super) fn new(across: [f64; 2], earth: [f64; 3]) -> Option<Self> {
         let closest = across[0].hypot(across[1]);
         if closest.is_nan() || closest < 0.05 {
@@ -62,8 +65,8 @@ impl Passing {
         })
     }
 
-    /// Writes the field of a unit moment along each axis, in units of noise, with the container at each of these positions.
-    /// At the position `nearest` the dipole is at the closest point; metres.
+    /// Fills `columns` with the noise-normalised field of a unit moment along each axis, for each container position.
+    /// `nearest` is the position at closest approach. Positions are in metres.
     pub(super) fn field(&self, nearest: f64, positions: &[f64], inverse_noise: &[f64], columns: [&mut [f64]; 3]) {
         write_field(self, nearest, positions, inverse_noise, columns);
     }

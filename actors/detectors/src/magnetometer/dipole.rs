@@ -1,30 +1,30 @@
-//! Dipoles in a profile: what one at a place would explain, and which ones there are.
+//! Fits dipoles at candidate positions and greedily searches a profile for the strongest ones.
 
 use super::gradient::{Gradient, Position, TOLD_APART};
 use super::nuisance::{Gram, Projected};
 use super::refine::{TRIED, TRIED_ROUGHLY, refine};
 use super::solve::{cholesky, solve};
 
-/// The most dipoles that are told apart.
+/// Maximum number of dipoles to resolve.
 pub(super) const DIPOLES_MAX: usize = 4;
-/// A dipole is found if it explains this many times the power of the noise.
+/// Minimum ratio of a dipole's explained power to the noise power.
 const FOUND: f64 = 40.0;
-/// Places from which a dipole is looked for: beside a strong one there are false summits, and the places are too far apart
-/// to tell which is the true one.
+/// Number of starting points per search. A strong dipole creates false local maxima, and the candidate grid is too
+/// coarse to identify the true maximum.
 const STARTS: usize = 3;
-/// Two dipoles that are closer than this are one, metres.
+/// Dipoles closer together than this are treated as one.
 pub(super) const APART_M: f64 = 1.2;
 
-/// What a dipole at one place would explain.
+/// The least-squares normal equations for the moment of a dipole at a fixed position.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fit {
-    /// Inner products of the three columns of the place.
+    /// Gram matrix of the dipole's three response columns.
     products: [[f64; 3]; 3],
-    /// Inner products of the columns with what was measured.
+    /// Inner products of the columns with the residual.
     along: [f64; 3],
 }
 
-/// A place with what a dipole there adds to the profile.
+/// A candidate position and the sensor response to a dipole there.
 pub(super) struct Candidate {
     pub(super) place: Position,
     pub(super) dipole: Projected,
@@ -41,38 +41,39 @@ impl Candidate {
         }
     }
 
-    /// What it would explain of what was left when it was made.
+    /// Fits the dipole to the residual of the gradient from which this candidate was created.
     pub(super) fn fit(&self) -> Fit {
         Fit::of(&self.gram)
     }
 
-    /// What it would explain of what is left with more known than in `base`, for which it was made.
+    /// Fits the dipole to the residual of `gradient`. The candidate must come from `base`, and `gradient` must be
+    /// `base` with further dipoles removed.
     fn fit_beyond(&self, base: &Gradient, gradient: &Gradient) -> Fit {
         Fit::of(&gradient.gram_beyond(base, &self.gram, &self.dipole.columns))
     }
 }
 
-/// A dipole that was found.
+/// A detected dipole.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Dipole {
     pub(super) place: Position,
-    /// Moment by axis, A m2.
+    /// Moment along each axis, in A m2.
     pub(super) moment: [f64; 3],
-    /// Power that it explains, in units of noise.
+    /// Explained power, relative to the noise power.
     pub(super) power: f64,
-    /// It stands in the row of one sensor alone.
+    /// Whether the signal appears in only one sensor.
     pub(super) one_row: bool,
 }
 
 impl Dipole {
-    /// Magnitude of the moment, A m2.
+    /// Returns the magnitude of the moment, in A m2.
     pub(super) fn size(&self) -> f64 {
         self.moment.iter().map(|part| part * part).sum::<f64>().sqrt()
     }
 }
 
 impl Fit {
-    /// Where hardly anything of a column is left, it cannot be told from what is known, and counts as nothing.
+    /// Zeroes any axis whose column lies almost entirely in the nuisance subspace, because that axis is unobservable.
     fn of(gram: &Gram) -> Self {
         let (mut products, mut along) = (gram.products, gram.along);
         for axis in 0..3 {
@@ -85,8 +86,8 @@ impl Fit {
         Self { products, along }
     }
 
-    /// The moment that fits best, A m2, and the power that it explains; no moment along an axis that nothing is left of.
-    /// None where the columns cannot be told apart.
+    /// Returns the least-squares moment in A m2, and its explained power. Unobservable axes get a moment of zero.
+    /// Returns `None` if the columns are linearly dependent.
     pub(super) fn best(&self) -> Option<([f64; 3], f64)> {
         let trace: f64 = (0..3).map(|axis| self.products[axis][axis]).sum();
         let mut products = self.products;
@@ -109,8 +110,9 @@ impl Fit {
         self.best().map_or(0.0, |(_, power)| power)
     }
 
-    /// Natural log of the likelihood ratio of a dipole here against none, if moments are normal with deviation `scale` in
-    /// A m2 along each axis, and noise is `misfit` times as strong in power as stated.
+    /// Returns the natural-log likelihood ratio of a dipole at this position versus none. Each component of the moment
+    /// has a normal prior with standard deviation `scale`, in A m2. The noise power is `misfit` times its nominal
+    /// value.
     pub(super) fn log_ratio(&self, scale: f64, misfit: f64) -> f64 {
         let square = scale * scale;
         let mut spread = self.products;
@@ -127,8 +129,8 @@ impl Fit {
         0.5 * square * explained - 0.5 * log_determinant
     }
 
-    /// The moment, A m2 along the middle one of the axes, whose power would be that of the noise. Infinite if more than
-    /// one axis cannot be seen here.
+    /// Returns the moment, in A m2, whose power equals the noise power along the axis of median sensitivity. Returns
+    /// infinity if more than one axis is unobservable.
     pub(super) fn blur(&self, misfit: f64) -> f64 {
         let mut seen = [0, 1, 2].map(|axis: usize| self.products[axis][axis]);
         seen.sort_by(f64::total_cmp);
@@ -140,7 +142,7 @@ impl Fit {
     }
 }
 
-/// Places all over the inside of the container, about half a metre apart along it.
+/// Returns a grid of candidates that fills the container, spaced about half a metre apart lengthwise.
 pub(super) fn candidates(gradient: &Gradient) -> Vec<Candidate> {
     let steps = (gradient.length / 0.5).ceil().max(1.0) as u32;
     let mut candidates = Vec::new();
@@ -155,8 +157,8 @@ pub(super) fn candidates(gradient: &Gradient) -> Vec<Candidate> {
     candidates
 }
 
-/// Looks for dipoles one after the other, the strongest first, until what is left is noise. After each one, all are moved
-/// to where they explain most beside the others. Returns them with the profile without them.
+/// Adds dipoles greedily, strongest first, until the residual is noise. After each addition, refines every position
+/// given the other dipoles. Returns the dipoles, and the profile with them removed.
 pub(super) fn find(base: &Gradient, candidates: &[Candidate]) -> (Vec<Dipole>, Gradient) {
     let mut places: Vec<Position> = Vec::new();
     let mut rest = base.clone();
@@ -167,7 +169,7 @@ pub(super) fn find(base: &Gradient, candidates: &[Candidate]) -> (Vec<Dipole>, G
         }
         let mut without = rest.clone();
         without.take_out_dipole(place);
-        // Against what is left without it, so that it does not count as its own noise.
+        // Estimate the noise after removing this dipole, so that its own signal does not inflate the estimate.
         if power.is_nan() || power < FOUND * without.misfit().max(1.0) {
             break;
         }
@@ -193,11 +195,12 @@ pub(super) fn find(base: &Gradient, candidates: &[Candidate]) -> (Vec<Dipole>, G
             one_row: beside.stands_in_one_row(place, misfit),
         })
     });
-    // One that explains nothing any more once the others have moved was never there.
+    // Drop spurious dipoles that fell below the threshold once the others were refined.
     (dipoles.filter(|dipole| dipole.power >= FOUND).collect(), rest)
 }
 
-/// Where one dipole more explains most of what is left, and the power that it explains there; no power if nowhere.
+/// Returns the best position for one more dipole, and its explained power. The power is zero if no position improves
+/// the fit.
 fn summit(base: &Gradient, rest: &Gradient, candidates: &[Candidate], places: &[Position]) -> (Position, f64) {
     let mut powers: Vec<(f64, Position)> = candidates
         .iter()
@@ -225,7 +228,7 @@ fn summit(base: &Gradient, rest: &Gradient, candidates: &[Candidate], places: &[
     }
 }
 
-/// The profile with all dipoles but one taken out.
+/// Returns the profile with every dipole removed except the one at index `except`.
 fn beside(base: &Gradient, places: &[Position], but: usize) -> Gradient {
     let mut gradient = base.clone();
     for (_, place) in places.iter().enumerate().filter(|(number, _)| *number != but) {

@@ -1,5 +1,5 @@
-//! A profile made ready for comparing: checked, thinned, in units of its noise, without what all sensors share and
-//! without the vehicle.
+//! Preprocesses a magnetic profile: validates it, downsamples it, normalises it by the noise, and removes the common
+//! mode and the vehicle's field.
 
 use portcullis_domain::reading::{MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile};
 
@@ -7,22 +7,22 @@ use super::nuisance::{Column, Columns, Gram, INDEPENDENT, Nuisance, Projected, i
 use super::wander::Wander;
 use super::{anderson, vehicle};
 
-/// Fewer samples than this are no profile.
+/// Minimum number of samples in a usable profile.
 const SAMPLES_MIN: usize = 16;
-/// Values that are computed with; neighbours of longer profiles are averaged.
+/// Larger profiles are downsampled to about this many values by averaging adjacent samples.
 const VALUES: usize = 2_048;
-/// Samples this far before and behind the container are still used, metres.
+/// Samples are used up to this distance beyond either end of the container.
 const MARGIN_M: f64 = 1.5;
-/// Share of the vehicle's field that its model misses: panels are bent, axles stand elsewhere, and the field that a
-/// sensor shows is not quite the part along that of the Earth.
+/// Relative error of the vehicle model. Panels are bent, axle positions vary, and a sensor does not measure exactly the
+/// component along the Earth's field.
 const MODEL_ERROR: f64 = 0.02;
-/// A dipole can be told from what is known if this share of its power is not explained by that.
+/// A dipole is observable only if at least this fraction of its power lies outside the nuisance subspace.
 pub(super) const TOLD_APART: f64 = 0.005;
 
-/// Where something is in the container: behind its front end, to the left of its middle, above the road; metres.
+/// A position in the container, in metres: distance from the front, offset left of centre, and height above the road.
 pub(super) type Position = [f64; 3];
 
-/// A sensor in metres.
+/// A sensor's position, in metres.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Row {
     x: f64,
@@ -30,33 +30,34 @@ pub(super) struct Row {
     z: f64,
 }
 
-/// A profile ready for comparing.
+/// A preprocessed profile to which dipoles can be fitted.
 #[derive(Debug, Clone)]
 pub(super) struct Gradient {
     pub(super) rows: Vec<Row>,
-    /// x of the front end at each sample that is left, metres.
+    /// The x coordinate of the container's front at each retained sample, in metres.
     positions: Vec<f64>,
     earth: [f64; 3],
-    /// Length of the container, metres.
+    /// Length of the container, in metres.
     pub(super) length: f64,
-    /// Share of the container that passed the sensors.
+    /// Fraction of the container that passed the sensors.
     pub(super) covered: f64,
-    /// Noise of each value, picotesla.
+    /// Standard deviation of the noise in each value, in picotesla.
     noise: Column,
-    /// The sensors' own drift, if it matters. Everything is then compared after its filter.
+    /// Whitening filter for per-sensor drift, if the drift is significant. Applied to both the measurement and the
+    /// dipole responses.
     wander: Option<Wander>,
-    /// What was measured, in units of noise, without the nuisance.
+    /// The noise-normalised measurement with the nuisance subspace removed.
     pub(super) left: Column,
-    /// What is taken out of everything.
+    /// The subspace that is projected out of the measurement and of every dipole response.
     nuisance: Nuisance,
 }
 
 impl Gradient {
-    /// Checks a profile and takes out of it the field of the Earth with its drift, which all sensors share, and the large
-    /// iron of the vehicle, whose places are known: tractor, chassis, and both ends and the length of the container.
+    /// Validates a profile and removes the common mode, which is the Earth's field and its drift. Also removes the
+    /// field of the iron at known positions: the tractor, the chassis, and the container's ends and sides.
     ///
     /// # Errors
-    /// The field that cannot be, and why.
+    /// Returns the name of the invalid field and the reason.
     pub(super) fn new(profile: &MagneticProfile) -> Result<Self, (&'static str, String)> {
         let metres = |mm: i32| f64::from(mm) / 1_000.0;
         if !(1_000..=20_000).contains(&profile.box_length_mm) {
@@ -105,7 +106,7 @@ impl Gradient {
             );
             return Err(("positions_mm", why));
         }
-        // The field beside tractors stays below a millitesla, and beyond that no such sensor works.
+        // Even next to a tractor the field stays below a millitesla, and these sensors do not work above that.
         let absurd = |value: &i64| !(0..=1_000_000_000).contains(value);
         if profile.sensors.iter().any(|sensor| sensor.field_pt.iter().any(absurd)) {
             return Err(("field_pt", "a value is not between 0 and 1 mT".to_owned()));
@@ -133,7 +134,7 @@ impl Gradient {
         for sensor in &profile.sensors {
             for group in &groups {
                 measured.push(mean(group, &|at| sensor.field_pt[at] as f64 - strength));
-                // Not below a picotesla: the vehicle shakes more than that.
+                // Use a floor of one picotesla, because vehicle vibration alone exceeds that.
                 noise.push((f64::from(sensor.noise_pt) / (thinning as f64).sqrt()).max(1.0));
             }
         }
@@ -158,7 +159,8 @@ impl Gradient {
             wander: None,
             left: Vec::new(),
         };
-        // First with the noise of the sensors alone, to learn what the vehicle adds where; then with a share of that as noise.
+        // Fit the vehicle twice: first with sensor noise only, to estimate its field, then with `MODEL_ERROR` of that
+        // field added to the noise.
         let mut columns = vehicle::columns(&gradient);
         let vehicle = gradient.take_vehicle(&measured, &columns);
         let left = gradient.left.iter().zip(&gradient.noise);
@@ -184,8 +186,8 @@ impl Gradient {
         Ok(gradient)
     }
 
-    /// Takes offsets and vehicle out of what was measured, in picotesla; the vehicle's columns are in units of noise. Returns
-    /// what it takes for the vehicle's, picotesla, without what all sensors share.
+    /// Removes the sensor offsets and the vehicle's field from `measured`, which is in picotesla. The `vehicle` columns
+    /// are noise-normalised. Returns the fitted vehicle field without the common mode, in picotesla.
     fn take_vehicle(&mut self, measured: &[f64], vehicle: &[Columns]) -> Column {
         let samples = self.positions.len();
         self.nuisance = Nuisance::new(self.rows.len(), &self.noise);
@@ -206,7 +208,7 @@ impl Gradient {
         parts.map(|((with, without), noise)| (with - without) * noise).collect()
     }
 
-    /// What a moment of 1 A m2 along each axis at a place adds to the profile, in units of noise.
+    /// Returns the noise-normalised response to a moment of 1 A m2 along each axis at `position`.
     pub(super) fn dipole(&self, place: Position) -> Columns {
         let mut columns = [0; 3].map(|_| vec![0.0; self.noise.len()]);
         let samples = self.positions.len();
@@ -228,7 +230,7 @@ impl Gradient {
         columns
     }
 
-    /// Puts a sensor's row, in units of noise, through the filter that the measurement went through.
+    /// Applies the drift filter, if any, to one sensor's noise-normalised values.
     fn whiten(&self, row: &mut [f64], sensor: usize) {
         if let Some(wander) = self.wander {
             let first = sensor * row.len();
@@ -243,43 +245,43 @@ impl Gradient {
         }
     }
 
-    /// Columns made ready for inner products without the nuisance.
+    /// Precomputes the projections of `columns` onto the nuisance subspace.
     pub(super) fn project(&self, columns: Columns) -> Projected {
         self.nuisance.project(columns)
     }
 
-    /// Inner products of two sets of columns without the nuisance.
+    /// Returns the inner products of two sets of columns after removing the nuisance subspace.
     pub(super) fn products(&self, a: &Projected, b: &Projected) -> [[f64; 3]; 3] {
         self.nuisance.products(a, b)
     }
 
-    /// Inner products of columns without the nuisance, and with what is left.
+    /// Returns the columns' inner products with each other and with the residual, after removing the nuisance subspace.
     pub(super) fn gram(&self, columns: &Projected) -> Gram {
         self.nuisance.gram(columns, &self.left)
     }
 
-    /// Inner products that were taken in `base`, which takes less out, as they are here.
+    /// Updates `gram`, computed from `base`, for the nuisance directions that `self` has added since.
     pub(super) fn gram_beyond(&self, base: &Self, gram: &Gram, columns: &Columns) -> Gram {
         self.nuisance.gram_from(base.nuisance.len(), gram, columns, &self.left)
     }
 
-    /// From here on, a dipole of any moment at this place is taken out of everything.
+    /// Adds a dipole of arbitrary moment at `position` to the nuisance subspace, and removes it from the residual.
     pub(super) fn take_out_dipole(&mut self, place: Position) {
         self.nuisance.add_each(self.dipole(place), TOLD_APART, &mut self.left);
     }
 
-    /// Power of what is left for each value that could still vary: 1 for noise as stated.
+    /// Returns the reduced chi-squared: the residual power per degree of freedom, which is 1 for nominal noise.
     pub(super) fn misfit(&self) -> f64 {
         let shared = if self.rows.len() > 1 { self.positions.len() } else { 0 };
         let free = self.left.len().saturating_sub(self.nuisance.len() + shared).max(1);
         inner(&self.left, &self.left) / free as f64
     }
 
-    /// Whether what is left around a place stands in the row of one sensor alone, as a spark does: by its energy in the
-    /// orthonormal basis of a passing dipole, less that of noise, which is 3 for three functions.
+    /// Returns true if the residual near `position` is concentrated in one sensor, as for an electrical spike. Compares
+    /// each sensor's energy in the orthonormal Anderson basis, minus the noise energy of 3 for three functions.
     ///
-    /// Taking out what all share leaves a spark in one of n rows with 1 - 1/n of its energy, and spreads the rest. With
-    /// two sensors, nobody can tell.
+    /// With n sensors, common-mode removal leaves 1 - 1/n of a spike's energy in its own sensor and spreads the rest.
+    /// The test therefore needs more than two sensors.
     pub(super) fn stands_in_one_row(&self, place: Position, misfit: f64) -> bool {
         let sensors = self.rows.len();
         let energies: Vec<f64> = (0..sensors)

@@ -1,21 +1,23 @@
-//! Magnetic profiles to weights for weapons and undeclared goods.
+//! Converts magnetic profiles into weights of evidence for weapons and undeclared goods.
 //!
-//! # What is compared
-//! Sensors beside the lane measure the field while the container passes. The field of the Earth with its drift is the same
-//! for all of them and is taken out of every sample; each sensor's own offset is, too, and so are tractor, chassis and the
-//! steel of the container itself, whose places are known though not their moments. What is left are dipoles in the load.
-//! Each hypothesis says how often there is one, and how strong it is:
-//! - *as declared*: goods that explain iron may hold any; goods that explain none hold, now and then, a forgotten tool, nails
-//!   in pallets, a drum, or a piece of the container that is magnetised otherwise than the rest;
-//! - *weapons*: three in ten containers with weapons show as little as any other. The rest hold 3 to 100 A m2: a rifle has
-//!   a few tenths of an A m2 to some A m2, and weapons come by the crate;
-//! - *undeclared goods*: four in ten are of iron, or packed with it.
+//! # Model
+//! Sensors beside the lane measure the field while the container passes. Preprocessing removes the common mode (the
+//! Earth's field and its drift) and each sensor's offset. It also removes the tractor, the chassis and the container's
+//! own steel, which have known positions but unknown moments. The residual is attributed to dipoles in the load. Each
+//! hypothesis has a prior on their presence and strength:
+//! - *as declared*: ferrous goods may contain any amount of iron. Non-ferrous loads occasionally include a forgotten
+//!   tool, pallet nails, a drum, or an unevenly magnetised part of the container.
+//! - *weapons*: three in ten look like an ordinary load. The rest have 3 to 100 A m2, since a rifle has between a few
+//!   tenths and a few A m2 and weapons are shipped in crates.
+//! - *undeclared goods*: four in ten are ferrous or have ferrous packaging.
 //!
-//! # How
-//! A dipole at a place, of normal moment, gives a likelihood ratio in closed form. It is averaged over places all over the
-//! container and not the largest taken, so that its mean without a dipole is 1. A share of the vehicle's field counts as noise where it
-//! is strong, and where vehicle and dipoles together leave more than the noise, log-likelihoods are divided by that misfit. Goods of iron explain everything: then nothing is
-//! claimed, whatever is found.
+//! # Method
+//! For a dipole at a fixed position with a normally distributed moment, the likelihood ratio has a closed form. The
+//! ratio is averaged rather than maximised over positions, so its expected value without a dipole is 1.
+//!
+//! A fraction of the vehicle's field is treated as extra noise. If the residual after fitting the vehicle and the
+//! dipoles exceeds the noise, log-likelihoods are divided by that misfit. If ferrous goods are declared, the weights
+//! are always zero.
 
 mod anderson;
 mod dipole;
@@ -40,35 +42,35 @@ use gradient::Gradient;
 /// Name and version of this interpreter.
 pub const VERSION: &str = "magnetometer-dipoles/2";
 
-/// Deviations of moments along each axis that hypotheses speak of, A m2.
+/// Per-axis standard deviations of the moment for the components of the mixture prior, in A m2.
 const SCALES: [f64; 6] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0];
-/// Blur of a moment, in more than a tenth of the places, above which the view is degraded, A m2.
+/// The result is `Degraded` if the detection limit exceeds this at more than a tenth of the positions. In A m2.
 const BLUR_DEGRADED: f64 = 3.0;
-/// Blur, in half of the places, above which nothing can be seen, A m2.
+/// The result is `Shielded` if the detection limit exceeds this at half of the positions. In A m2.
 const BLUR_BLIND: f64 = 30.0;
-/// Weaker dipoles are not named: the container's own steel has as much that is not where it is expected, A m2.
+/// In A m2. Weaker dipoles are not reported, because unmodelled container steel can be as strong.
 const MOMENT_LEAST: f64 = 5.0;
-/// Share of the container that has to pass for a clear view.
+/// Fraction of the container that must pass the sensors for a `Clear` result.
 const COVERED_CLEAR: f64 = 0.95;
-/// With less, nothing is claimed.
+/// Below this fraction, the result is `Shielded` and has zero weights.
 const COVERED_LEAST: f64 = 0.5;
 
-/// How often a container shows a dipole of each of [`SCALES`]; the rest shows none.
+/// The probability of a dipole at each of [`SCALES`]. The remainder is the probability of no dipole.
 type Shares = [f64; SCALES.len()];
 
-/// Goods that explain no iron.
+/// Declared goods with negligible iron.
 const PLAIN: Shares = [0.20, 0.15, 0.07, 0.02, 0.01, 0.002];
-/// Goods that explain some.
+/// Declared goods with a moderate amount of iron.
 const SOME_IRON: Shares = [0.20, 0.20, 0.20, 0.15, 0.10, 0.05];
-/// Weapons that show.
+/// Magnetically detectable weapons.
 const WEAPONS: Shares = [0.0, 0.20, 0.35, 0.30, 0.13, 0.02];
-/// Undeclared goods of iron.
+/// Undeclared ferrous goods.
 const UNDECLARED_IRON: Shares = [0.0, 0.10, 0.20, 0.30, 0.25, 0.15];
-/// Share of weapons, and of undeclared goods, that show as little as anything else.
+/// Fractions of weapons and of undeclared goods that look like an ordinary load.
 const WEAPONS_HIDDEN: f64 = 0.3;
 const UNDECLARED_OTHER: f64 = 0.6;
 
-/// Compares a profile with what the manifest declares.
+/// Scores a magnetic profile against the declared goods.
 pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretation {
     let shielded = |code, field: &str, why: String| Interpretation {
         weights: Weights::ZERO,
@@ -129,7 +131,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
     } else {
         FindingCode::MagneticDipole
     };
-    // What stands in one row alone is a spark, or something on the next lane.
+    // A signal in only one sensor is an electrical spike or an object in the next lane.
     let counted = found
         .iter()
         .filter(|dipole| !dipole.one_row && dipole.size() >= MOMENT_LEAST);
@@ -151,7 +153,7 @@ pub fn interpret(profile: &MagneticProfile, manifest: &Manifest) -> Interpretati
     }
 }
 
-/// For each scale, the natural log of the likelihood ratio of a dipole of that scale anywhere, against none.
+/// Returns, for each scale, the natural-log likelihood ratio of a dipole at any position versus none.
 fn ratios(fits: &[Fit], misfit: f64) -> [f64; SCALES.len()] {
     SCALES.map(|scale| {
         let at_places: Vec<f64> = fits.iter().map(|fit| fit.log_ratio(scale, misfit)).collect();

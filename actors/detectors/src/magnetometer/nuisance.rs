@@ -1,60 +1,60 @@
-//! What is in a profile besides the load, and is taken out of everything that it is compared with: what all sensors share,
-//! and a set of orthonormal directions.
+//! The nuisance subspace: the signal components that do not come from the load and are projected out before fitting. It
+//! consists of the sensors' common mode and a set of orthonormal directions.
 //!
-//! To weigh a place, only inner products of its columns without these are needed. With P the projection onto them,
-//! (a - Pa)(b - Pb) = ab - (Pa)(Pb), so that no column has to be made anew for each place.
-#![allow(clippy::needless_range_loop, reason = "small matrices are read by their indices")]
+//! Fitting a position needs only inner products of the remaining parts of its columns. If P projects onto the subspace,
+//! then (a - Pa)(b - Pb) = ab - (Pa)(Pb), so those parts never have to be materialised.
+#![allow(clippy::needless_range_loop, reason = "indices are clearer for small matrices")]
 
 use multiversion::multiversion;
 
-/// One value for each sensor and sample, sensor after sensor: what a vector of the whole profile is here.
+/// A vector with one value per sensor and sample, in sensor-major order.
 pub(super) type Column = Vec<f64>;
 
-/// A column for a moment along each axis.
+/// One column for each axis of a dipole's moment.
 pub(super) type Columns = [Column; 3];
 
-/// Directions that are left of a column after everything was taken out count if they have this share of it.
+/// A column is linearly independent if more than this fraction of its power remains after orthogonalisation.
 pub(super) const INDEPENDENT: f64 = 1e-6;
-/// Sums that are made side by side, so that a processor can work on several values at once.
+/// Number of independent accumulators, which allow SIMD vectorisation.
 const LANES: usize = 16;
-/// Values of a column that are gone through with all directions before the next ones: they stay in the nearest cache.
+/// Number of values processed against all directions at a time, so that they stay in the L1 cache.
 const PART: usize = 512;
 
-/// What is not of the load.
+/// A basis of the nuisance subspace.
 #[derive(Debug, Clone)]
 pub(super) struct Nuisance {
     samples: usize,
-    /// 1/noise of each value. Along it is what all sensors share in a sample, in units of noise.
+    /// 1/noise for each value. This is also the direction of each sample's common mode after noise normalisation.
     inverse_noise: Column,
-    /// Its power in each sample; of a single sensor nothing, which shares with nobody.
+    /// Squared norm of each sample's common-mode direction. Empty if there is only one sensor.
     shared_power: Vec<f64>,
-    /// Orthonormal, and orthogonal to what is shared.
+    /// Orthonormal, and orthogonal to the common mode.
     directions: Vec<Column>,
 }
 
-/// Columns with their inner products with what is not of the load.
+/// Columns together with their coordinates in the nuisance subspace.
 #[derive(Debug, Clone)]
 pub(super) struct Projected {
     pub(super) columns: Columns,
-    /// With what is shared in each sample, in units of its length.
+    /// Coordinates along each sample's normalised common-mode direction.
     shared: Columns,
-    /// With each direction.
+    /// Coordinates along each of the nuisance `directions`.
     onto: Vec<[f64; 3]>,
 }
 
-/// Inner products of columns.
+/// The inner products needed to fit three columns to the residual.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Gram {
-    /// Power of each column as it is.
+    /// Power of each column before the nuisance subspace is removed.
     pub(super) before: [f64; 3],
-    /// Inner products without what is not of the load.
+    /// Gram matrix after the nuisance subspace is removed.
     pub(super) products: [[f64; 3]; 3],
-    /// Inner products with what is left of the measurement.
+    /// Inner product of each column with the residual.
     pub(super) along: [f64; 3],
 }
 
 impl Nuisance {
-    /// Nothing but what all sensors share, with noise as given: value by value, all above zero.
+    /// Creates a subspace that contains only the common mode. `noise` must have one positive entry per value.
     pub(super) fn new(sensors: usize, noise: &[f64]) -> Self {
         let inverse_noise: Column = noise.iter().map(|noise| 1.0 / noise).collect();
         let samples = (noise.len() / sensors.max(1)).max(1);
@@ -70,17 +70,17 @@ impl Nuisance {
         }
     }
 
-    /// Directions, without what is shared.
+    /// Returns the number of directions, excluding the common mode.
     pub(super) fn len(&self) -> usize {
         self.directions.len()
     }
 
-    /// 1/noise of each value.
+    /// Returns 1/noise for each value.
     pub(super) fn inverse_noise(&self) -> &[f64] {
         &self.inverse_noise
     }
 
-    /// For each sample the inner product of a column with what is shared there, over its length.
+    /// Returns the column's coordinate along each sample's normalised common-mode direction.
     fn shared(&self, column: &[f64]) -> Column {
         let mut shared = vec![0.0; self.shared_power.len()];
         for (column, inverse) in column.chunks(self.samples).zip(self.inverse_noise.chunks(self.samples)) {
@@ -92,7 +92,7 @@ impl Nuisance {
         shared
     }
 
-    /// A column of which nothing is left but what could be of the load.
+    /// Returns `column` with its nuisance component removed.
     pub(super) fn without(&self, column: Column) -> Column {
         let mut column = self.without_shared(column);
         for direction in &self.directions {
@@ -117,7 +117,7 @@ impl Nuisance {
         column
     }
 
-    /// What [`Nuisance::without`] makes of each of three columns at once.
+    /// Like [`Nuisance::project_out`], for three columns at once.
     fn without_each(&self, columns: Columns) -> Columns {
         let mut columns = columns.map(|column| self.without_shared(column));
         let onto = onto_each(&columns, &self.directions);
@@ -125,14 +125,15 @@ impl Nuisance {
         columns
     }
 
-    /// Adds what is new of a column. False if nothing was new.
+    /// Extends the subspace with `column`. Returns false if the subspace already contains it.
     pub(super) fn add(&mut self, column: Column) -> bool {
         let before = inner(&column, &column);
         let rest = self.without(self.without(column));
         self.add_rest(rest, INDEPENDENT * before)
     }
 
-    /// Adds what is new of three columns, of each if more than the share `least` of its power is, and takes it out of `left`.
+    /// Extends the subspace with each column that has more than `min_fraction` of its power outside it. Removes the new
+    /// directions from `residual`.
     pub(super) fn add_each(&mut self, columns: Columns, least: f64, left: &mut [f64]) {
         let known = self.directions.len();
         let before = columns.each_ref().map(|column| inner(column, column));
@@ -150,9 +151,9 @@ impl Nuisance {
         }
     }
 
-    /// Adds what is left of a column as a direction of length 1 if it has more than this power. Everything known was taken out
-    /// of it twice: then nothing but rounding is left of that (Giraud, Langou and Rozloznik, Computers and Mathematics with
-    /// Applications 50 (2005) 1069).
+    /// Normalises `orthogonal` and adds it as a direction if its power exceeds `min_power`. The caller must have
+    /// orthogonalised it twice, which leaves only rounding error (Giraud, Langou and Rozloznik, Computers and
+    /// Mathematics with Applications 50 (2005) 1069).
     fn add_rest(&mut self, mut rest: Column, least: f64) -> bool {
         let power = inner(&rest, &rest);
         let is_new = power.is_finite() && power > least;
@@ -164,7 +165,7 @@ impl Nuisance {
         is_new
     }
 
-    /// Columns made ready for [`Nuisance::products`].
+    /// Precomputes the coordinates that [`Nuisance::products`] needs.
     pub(super) fn project(&self, columns: Columns) -> Projected {
         Projected {
             shared: columns.each_ref().map(|column| self.shared(column)),
@@ -173,7 +174,7 @@ impl Nuisance {
         }
     }
 
-    /// Inner products of columns, each with those of a second set, without what is not of the load.
+    /// Returns the pairwise inner products of two sets of columns, excluding their nuisance components.
     pub(super) fn products(&self, a: &Projected, b: &Projected) -> [[f64; 3]; 3] {
         let mut products = inner_products(&a.columns, &b.columns);
         for (products, shared) in products.iter_mut().zip(inner_products(&a.shared, &b.shared)) {
@@ -188,7 +189,7 @@ impl Nuisance {
         products
     }
 
-    /// Inner products of columns with each other and with what is left of the measurement.
+    /// Returns the columns' inner products with each other and with `residual`.
     pub(super) fn gram(&self, of: &Projected, left: &[f64]) -> Gram {
         Gram {
             before: of.columns.each_ref().map(|column| inner(column, column)),
@@ -197,8 +198,8 @@ impl Nuisance {
         }
     }
 
-    /// Inner products of columns as they are with the directions from `first` on known as well. `left` is what they leave of
-    /// the measurement.
+    /// Updates `gram` for the directions added from index `first` onwards. `residual` must already have those
+    /// directions removed.
     pub(super) fn gram_from(&self, first: usize, gram: &Gram, columns: &Columns, left: &[f64]) -> Gram {
         let mut products = gram.products;
         for onto in onto_each(columns, &self.directions[first..]) {
@@ -212,7 +213,7 @@ impl Nuisance {
     }
 }
 
-/// Takes out of inner products what two sets of columns have along a direction.
+/// Subtracts one direction's contribution from `products`, given both column sets' coordinates along it.
 fn take_out_products(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 3]) {
     for i in 0..3 {
         for j in 0..3 {
@@ -221,7 +222,7 @@ fn take_out_products(products: &mut [[f64; 3]; 3], a: &[f64; 3], b: &[f64; 3]) {
     }
 }
 
-/// Sum of the products of two columns.
+/// Returns the dot product of two columns.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 pub(super) fn inner(left: &[f64], right: &[f64]) -> f64 {
     let mut sums = [0.0; LANES];
@@ -242,7 +243,7 @@ fn inner_products(a: &Columns, b: &Columns) -> [[f64; 3]; 3] {
     a.each_ref().map(|a| b.each_ref().map(|b| inner(a, b)))
 }
 
-/// Adds the products of two rows to sums.
+/// Adds the element-wise product of `left` and `right` to `sums`.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn add_products(sums: &mut [f64], left: &[f64], right: &[f64]) {
     for ((sum, left), right) in sums.iter_mut().zip(left).zip(right) {
@@ -250,12 +251,12 @@ fn add_products(sums: &mut [f64], left: &[f64], right: &[f64]) {
     }
 }
 
-/// Inner products of columns with each direction.
+/// Returns the inner products of the columns with each direction.
 fn onto_each(columns: &Columns, directions: &[Column]) -> Vec<[f64; 3]> {
     directions.iter().map(|direction| onto(columns, direction)).collect()
 }
 
-/// Inner products of columns with a direction.
+/// Returns the inner products of the columns with one direction.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn onto(columns: &Columns, direction: &[f64]) -> [f64; 3] {
     let mut sums = [[0.0; LANES]; 3];
@@ -276,7 +277,7 @@ fn onto(columns: &Columns, direction: &[f64]) -> [f64; 3] {
     sums.map(|sums| sums.iter().sum())
 }
 
-/// Takes what columns have along each direction out of them.
+/// Subtracts from each column its components along `directions`, given their precomputed `coordinates`.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn take_out_each(columns: &mut Columns, directions: &[Column], onto: &[[f64; 3]]) {
     let (fours, others) = directions.as_chunks::<4>();
@@ -302,7 +303,7 @@ fn take_out_each(columns: &mut Columns, directions: &[Column], onto: &[[f64; 3]]
     }
 }
 
-/// Takes the part along a direction of length 1 out of a column.
+/// Subtracts from `column` its component along the unit vector `direction`.
 fn take_out(column: &mut [f64], direction: &[f64]) {
     let along = inner(direction, column);
     for (value, direction) in column.iter_mut().zip(direction) {
@@ -368,7 +369,7 @@ mod tests {
         let first = column(&mut noise);
         assert!(nuisance.add(first.clone()));
         assert!(!nuisance.add(first));
-        // A field that changes with time and is the same for all sensors, in units of noise.
+        // A noise-normalised field that varies over time but is the same for all sensors.
         let drift: Column = (0..VALUES)
             .map(|at| ((at % (VALUES / SENSORS)) as f64).sin() / sigma[at])
             .collect();

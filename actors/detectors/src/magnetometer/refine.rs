@@ -1,33 +1,34 @@
-//! Moves a dipole to where it explains most.
+//! Refines a dipole's position by damped least squares.
 //!
-//! Position and moment are fitted together by least squares: the profile is linear in the moment and, near enough, in small
-//! steps of the place. Steps are damped along the place alone (K. Levenberg, Quarterly of Applied Mathematics 2 (1944)
-//! 164), and only those that explain more are taken. A few steps do what a search by halving takes dozens of places for.
+//! Position and moment are fitted jointly: the profile is linear in the moment, and approximately linear in small
+//! changes of position. Only the position is damped (K. Levenberg, Quarterly of Applied Mathematics 2 (1944) 164), and
+//! a step is accepted only if it improves the fit. This converges in a few steps, where a step-halving search needs
+//! dozens of evaluations.
 
 use super::dipole::{APART_M, Candidate, distance};
 use super::gradient::{Gradient, Position, TOLD_APART};
 use super::solve::{cholesky, solve};
 
-/// Where a dipole may be beside the length, metres: to the right and left of the middle, and above the road.
+/// Bounds on the lateral offset from the centre line, and on the height above the road.
 const ACROSS_M: (f64, f64) = (-1.2, 1.2);
 const HEIGHT_M: (f64, f64) = (1.1, 4.2);
-/// From either end of the container, metres.
+/// Minimum distance from either end of the container.
 const END_M: f64 = 0.2;
-/// Steps shorter than this change nothing that is reported, metres.
+/// Convergence threshold. Shorter steps do not affect the reported result.
 const STEP_LEAST_M: f64 = 0.01;
-/// A longer step is cut: further away the profile is not linear in the place, metres.
+/// Longer steps are truncated, because the linear approximation no longer holds.
 const STEP_MOST_M: f64 = 0.4;
-/// Places that are tried.
+/// Iteration limit for a full refinement.
 pub(super) const TRIED: usize = 24;
-/// Places that are tried to see where a start leads.
+/// Iteration limit when comparing starting points.
 pub(super) const TRIED_ROUGHLY: usize = 2;
-/// By how much damping falls after a step that explains more, and grows after one that does not.
+/// Damping is divided by this after an accepted step, and multiplied by it after a rejected one.
 const DAMPING_FACTOR: f64 = 6.0;
-/// How far apart the places are by which the slope along the place is taken, metres.
+/// Step size for numerical derivatives with respect to position.
 const SLOPE_M: f64 = 1e-3;
 
-/// Where a dipole near `start` explains most of what is left, within the container and not onto another dipole, and the
-/// power that it explains there, in units of noise. At most `tried` places are looked at.
+/// Returns the position near `start` that best fits the residual, and its explained power relative to the noise. The
+/// position stays inside the container and away from the dipoles at `others`.
 pub(super) fn refine(gradient: &Gradient, start: Position, others: &[Position], tried: usize) -> (Position, f64) {
     let bounds = [(END_M, gradient.length - END_M), ACROSS_M, HEIGHT_M];
     let mut best = Candidate::new(gradient, start);
@@ -63,7 +64,7 @@ pub(super) fn refine(gradient: &Gradient, start: Position, others: &[Position], 
     (best.place, power)
 }
 
-/// Normal equations of a moment and a place, each quantity in units in which its own product is 1.
+/// Normal equations for the moment (indices 0..3) and the position (3..6), scaled to a unit diagonal.
 struct System {
     products: [[f64; 6]; 6],
     right: [f64; 6],
@@ -71,10 +72,10 @@ struct System {
 }
 
 impl System {
-    /// At a place with the moment that fits best there; none if none fits.
+    /// Linearises around the candidate's position and best-fitting moment. Returns `None` if no moment can be fitted.
     fn new(gradient: &Gradient, at: &Candidate) -> Option<Self> {
         let (moment, _) = at.fit().best()?;
-        // By how much the field of this moment changes along each axis of the place.
+        // The derivative of the field with respect to each coordinate of the position.
         let slopes = std::array::from_fn(|axis| {
             let mut place = at.place;
             place[axis] += SLOPE_M;
@@ -122,8 +123,8 @@ impl System {
         Some(system)
     }
 
-    /// The damped step of the place, metres. Along an axis that leads out of the bounds from where it stands, or of which
-    /// nothing can be told, it stays. None if the equations have no solution.
+    /// Returns the damped position step in metres, or `None` if the system is singular. A coordinate is held fixed if
+    /// it is unobservable, or is at a bound and would move beyond it.
     fn step(&self, place: Position, bounds: &[(f64, f64); 3], damping: f64) -> Option<[f64; 3]> {
         let (mut products, mut right) = (self.products, self.right);
         for a in 0..6 {

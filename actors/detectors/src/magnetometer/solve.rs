@@ -1,6 +1,7 @@
-//! Small symmetric systems of equations.
+//! Solves small symmetric linear systems by Cholesky decomposition.
 
-/// The lower Cholesky factor of a symmetric matrix, and the log of its determinant. None if a pivot is not above `least`.
+/// Returns the lower Cholesky factor of a symmetric matrix and its log-determinant, or `None` if a pivot does not
+/// exceed `min_pivot`.
 pub(super) fn cholesky<const N: usize>(matrix: [[f64; N]; N], least: f64) -> Option<([[f64; N]; N], f64)> {
     let mut factor = [[0.0; N]; N];
     let mut log_determinant = 0.0;
@@ -22,7 +23,7 @@ pub(super) fn cholesky<const N: usize>(matrix: [[f64; N]; N], least: f64) -> Opt
     Some((factor, log_determinant))
 }
 
-/// Solves with a Cholesky factor.
+/// Solves L L^T x = `rhs`, where L is `factor`.
 pub(super) fn solve<const N: usize>(factor: &[[f64; N]; N], right: [f64; N]) -> [f64; N] {
     let mut x = right;
     for i in 0..N {

@@ -9,10 +9,11 @@ const EARTH: [f64; 3] = [18e6, 2e6, -44e6];
 const LENGTH: f64 = 12.192;
 const NOISE_PT: f64 = 200.0;
 
-/// A dipole: place in the container, metres, and moment, A m2.
+/// A dipole's position in the container, in metres, and its moment, in A m2.
 type Source = ([f64; 3], [f64; 3]);
 
-/// The magnitude of the whole field vector at a sensor, dipoles added to the field of the Earth: no Anderson functions.
+/// Returns the total field magnitude at a sensor. Adds the dipole fields to the Earth's field directly, without using
+/// Anderson functions.
 fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
     let mut total = EARTH;
     for (place, moment) in sources {
@@ -31,7 +32,7 @@ fn field(sensor: [f64; 3], front: f64, sources: &[Source]) -> f64 {
     total.iter().map(|part| part * part).sum::<f64>().sqrt()
 }
 
-/// Iron of the vehicle, moments as the seed has it.
+/// Generates the vehicle's dipoles with random moments.
 fn vehicle(noise: &mut Noise) -> Vec<Source> {
     let mut moment = |size: f64| {
         [
@@ -54,7 +55,7 @@ fn vehicle(noise: &mut Noise) -> Vec<Source> {
     sources
 }
 
-/// Eight sensors, four on each side of the lane, 150 samples.
+/// Generates a 150-sample profile from eight sensors, four on each side of the lane.
 fn profile(load: &[Source], seed: u64) -> MagneticProfile {
     let mut noise = Noise(seed);
     let mut sources = vehicle(&mut noise);

@@ -1,15 +1,15 @@
-//! The large iron that stands beside the load: its places are known, its moments are not.
+//! Models the iron of the vehicle and the container as dipoles with known positions and unknown moments.
 
 use super::gradient::Gradient;
 use super::nuisance::Columns;
 
-/// The columns of the vehicle's large iron.
+/// Returns the sensor response columns for each of the vehicle's iron parts.
 pub(super) fn columns(gradient: &Gradient) -> Vec<Columns> {
-    /// Height of the iron of chassis and engine, and of the middle of the container, metres above the road.
+    /// Heights above the road. The engine is at chassis height.
     const LOW: f64 = 1.0;
     const MIDDLE: f64 = 2.5;
     const ROOF: f64 = 3.8;
-    /// Parts that floor, walls and roof are made of.
+    /// Number of dipoles used to model the floor, the roof and each wall.
     const PARTS: u32 = 24;
     let mut columns = Vec::new();
     for place in [

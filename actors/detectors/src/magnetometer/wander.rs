@@ -1,41 +1,43 @@
-//! The drift of each sensor by itself, which the common mode does not take out.
+//! Filters out per-sensor drift, which common-mode removal does not cancel.
 //!
-//! The noise of a real sensor is mostly a random walk. Over a few metres it has the shape of a dipole, and a filter that expects
-//! white noise takes it for one. Its step is measured in the profile itself. Measurement and templates are then whitened alike:
-//! each value less its prediction by the steady-state Kalman filter of a random walk in white noise.
+//! Real sensor noise is mostly a random walk. Over a few metres it resembles a dipole, causing false detections if
+//! white noise is assumed. The walk's step size is estimated from the profile itself. The measurement and the templates
+//! are then both whitened by subtracting the prediction of a steady-state Kalman filter for a random walk in white
+//! noise.
 
 /// The median of a squared standard normal variable.
 const MEDIAN: f64 = 0.455;
-/// Fourth differences over two samples have twice the variance of those over one in a random walk, and the same in white noise.
-/// Below this ratio the difference may be chance.
+/// The variance ratio of lag-two to lag-one fourth differences is 2 for a random walk and 1 for white noise. A ratio
+/// below this threshold could be due to chance.
 const RATIO_LEAST: f64 = 1.3;
 /// The variance of a fourth difference of a random walk, in squared steps.
 const OF_WALK: f64 = 20.0;
-/// A walk with smaller steps moves less over two metres than the field of 1 A m2 does, picotesla. The errors of the vehicle's
-/// model matter more then, and the filter would bring them out.
+/// Minimum step size, in picotesla. A slower walk changes less over two metres than the field of a 1 A m2 dipole.
+/// Vehicle model errors then dominate, and the filter would amplify them.
 const STEP_LEAST_PT: f64 = 3_000.0;
 
-/// The filter for a random walk.
+/// A whitening filter for a random walk.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wander {
-    /// Share of what was not predicted that goes into the next prediction.
+    /// The Kalman gain.
     gain: f64,
-    /// Standard deviation of a prediction, picotesla.
+    /// Standard deviation of the prediction, in picotesla.
     error: f64,
 }
 
 impl Wander {
-    /// From what the vehicle and the common mode leave of a profile, and its white noise; both in picotesla, in rows of `samples`.
-    /// None if no walk shows, or one too small to matter.
+    /// Estimates the filter from the residual after vehicle and common-mode removal, and from its white noise. Both are
+    /// in picotesla, with `samples` values per sensor. Returns `None` if there is no significant drift.
     pub(super) fn of(left: &[f64], noise: &[f64], samples: usize) -> Option<Self> {
         let (near, far) = (roughness(left, samples, 1)?, roughness(left, samples, 2)?);
         if far <= RATIO_LEAST * near {
             return None;
         }
-        // The common mode took one sensor's worth of the variance along.
+        // Common-mode removal also removed one sensor's share of the variance.
         let sensors = (left.len() / samples) as f64;
         let kept = if sensors > 1.0 { 1.0 - 1.0 / sensors } else { 1.0 };
-        // A strong dipole shows over two samples long before it does over one, and must not pass for drift.
+        // A strong dipole inflates the lag-two variance long before the lag-one variance. Cap the estimate so that it
+        // is not mistaken for drift.
         let step = (far - near).min(near) / OF_WALK / kept;
         let white = median(noise.iter().map(|noise| noise * noise).collect())?;
         let predicted = 0.5 * (step + (step * step + 4.0 * step * white).sqrt());
@@ -46,7 +48,7 @@ impl Wander {
         })
     }
 
-    /// Replaces each value of a sensor's row by what the earlier ones do not predict.
+    /// Replaces each of a sensor's values with its prediction error.
     pub(super) fn whiten(self, row: &mut [f64]) {
         let mut predicted = 0.0;
         for value in row {
@@ -55,13 +57,14 @@ impl Wander {
         }
     }
 
-    /// The noise of a whitened value that had this white noise.
+    /// Returns the noise of a value after whitening, given its original white noise.
     pub(super) fn noise(self, white: f64) -> f64 {
         white.hypot(self.error)
     }
 }
 
-/// The variance of fourth differences between values `lag` apart, from their median: the smooth field of a load hardly adds to it.
+/// Estimates the variance of fourth differences at `lag`. Uses the median, so that the load's smooth field has little
+/// effect.
 fn roughness(values: &[f64], samples: usize, lag: usize) -> Option<f64> {
     let squared = |run: &[f64]| {
         let weighted = run.iter().step_by(lag).zip([1.0, -4.0, 6.0, -4.0, 1.0]);
@@ -84,7 +87,7 @@ mod tests {
     const SAMPLES: usize = 4_000;
     const WHITE_PT: f64 = 5_000.0;
 
-    /// A random walk with this step, in units of the white noise that is added to it.
+    /// Generates a random walk plus white noise. `step` is relative to the white noise.
     fn row(step: f64) -> Vec<f64> {
         let (mut noise, mut level) = (Noise(9), 0.0);
         let next = |_| {

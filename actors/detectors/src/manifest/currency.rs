@@ -1,17 +1,17 @@
-//! Prices in the currency that a model was trained in.
+//! Converts prices to the currency in which a model was trained.
 
 use portcullis_domain::exchange::ExchangeRates;
 use portcullis_domain::id::Timestamp;
 
-/// The exchange rates of a policy at one time.
+/// A policy's exchange rates at a point in time.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Exchange<'a> {
     pub(super) table: Option<&'a ExchangeRates>,
-    /// Without a time, no rate is valid.
+    /// The time of the conversion. If `None`, no rate is valid.
     pub(super) at: Option<Timestamp>,
 }
 
-/// What one unit of a currency is worth in another, as a fraction.
+/// An exchange rate, as an exact fraction.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rate {
     numerator: u64,
@@ -24,7 +24,7 @@ impl<'a> Exchange<'a> {
         self.table.map(|table| table.base.as_str())
     }
 
-    /// The rate between two currencies, by way of the base currency; none unless both have a valid rate.
+    /// Returns the cross rate via the base currency, or `None` if either currency has no valid rate.
     pub(super) fn rate(self, from: &str, to: &str) -> Option<Rate> {
         let (table, at) = self.table.zip(self.at)?;
         Some(Rate {
@@ -35,14 +35,14 @@ impl<'a> Exchange<'a> {
 }
 
 impl Rate {
-    /// An amount in the other currency, rounded to the nearest whole number and at least 1.
+    /// Converts `amount`, rounding to the nearest integer, with a minimum of 1.
     pub(super) fn convert(self, amount: u64) -> u64 {
         let denominator = u128::from(self.denominator);
         let converted = (u128::from(amount) * u128::from(self.numerator) + denominator / 2) / denominator;
         u64::try_from(converted).unwrap_or(u64::MAX).max(1)
     }
 
-    /// For people.
+    /// Returns the approximate rate, for display.
     pub(super) fn approximately(self) -> f64 {
         self.numerator as f64 / self.denominator as f64
     }

@@ -1,4 +1,5 @@
-//! Which inputs of a goods item a model may weigh: those that are stated, in its currency, and within its training data.
+//! Filters a goods item's inputs before scoring. A model may use only inputs that are declared, convertible to its
+//! currency, and covered by its training data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,11 +9,12 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 use super::currency::Exchange;
 use crate::risk::{DeclaredItem, Input, RiskModel};
 
-/// The most findings about the inputs of one manifest.
+/// Maximum number of input findings per manifest.
 const FINDINGS_MAX: usize = 16;
 
-/// A goods item as the model sees it: what the decision log holds of it, with the price in the currency that it is stated in. What
-/// only customs systems know (office, parties, duties) stays empty, in learning as in weighing.
+/// Builds the model input for a goods item from the fields in the decision log. The price stays in its declared
+/// currency. Fields available only to customs systems (office, parties, duties) are left empty, in both training and
+/// scoring.
 pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
     let stated = |mass: Option<u64>| mass.filter(|grams| *grams > 0);
     DeclaredItem {
@@ -31,7 +33,7 @@ pub fn declared_item(manifest: &Manifest, item: &GoodsItem) -> DeclaredItem {
     }
 }
 
-/// Prepares the goods items of one manifest for models, and collects what was converted or left out.
+/// Prepares a manifest's goods items for scoring, and records which inputs were converted or dropped.
 pub(super) struct Screening<'a> {
     manifest: &'a Manifest,
     exchange: Exchange<'a>,
@@ -48,8 +50,8 @@ impl<'a> Screening<'a> {
         }
     }
 
-    /// The item with only those inputs that the model may weigh. None if the model abstains: nothing is left, or the goods are
-    /// foreign to its training data.
+    /// Returns the item with unusable inputs removed. Returns `None` if the model must abstain, because no input
+    /// remains or the goods are outside its training data.
     pub(super) fn admit(&mut self, model: &RiskModel, goods: &GoodsItem) -> Option<DeclaredItem> {
         let mut item = declared_item(self.manifest, goods);
         if model.reads(Input::Price) {
@@ -70,7 +72,8 @@ impl<'a> Screening<'a> {
         inputs().any(|input| !input.is_missing(&item)).then_some(item)
     }
 
-    /// Puts the price into the model's currency, or removes it. A model that records none is taken to use the base currency.
+    /// Converts the price to the model's currency, or removes it if that is impossible. A model without a currency is
+    /// assumed to use the base currency.
     fn convert_price(&mut self, model: &RiskModel, goods: &GoodsItem, item: &mut DeclaredItem) {
         let stated = goods.amount.as_ref().filter(|_| item.price > 0);
         let stated = stated.map(|amount| amount.currency.as_str());
@@ -96,7 +99,7 @@ impl<'a> Screening<'a> {
         items.insert(goods.sequence);
     }
 
-    /// One finding for each remark, however many items and models it applies to.
+    /// Returns one finding per distinct remark, merged across items and models.
     pub(super) fn findings(self) -> impl Iterator<Item = Finding> {
         let findings = self.remarks.into_iter().filter_map(|((code, input, detail), items)| {
             let first = items.first()?;
@@ -110,7 +113,8 @@ impl<'a> Screening<'a> {
     }
 }
 
-/// Why an input is not weighed, once those before it in [`Input::ALL`] are settled. A missing price has its own finding.
+/// Returns the reason to exclude `input`, if any. Earlier inputs in [`Input::ALL`] must already have been filtered. A
+/// missing price is reported separately.
 fn objection(model: &RiskModel, input: Input, item: &DeclaredItem) -> Option<&'static str> {
     let lacks = |needed: Input| model.reads(needed) && needed.is_missing(item);
     match input {

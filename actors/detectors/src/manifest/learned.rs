@@ -1,4 +1,4 @@
-//! A manifest weighed by a model that was learned from past outcomes.
+//! Scores a manifest with a model trained on past outcomes.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -8,22 +8,23 @@ use portcullis_domain::model::SIMULATED_TRADE;
 use super::inputs::Screening;
 use crate::risk::RiskModel;
 
-/// Papers alone never weigh more than this for or against a family, milli-decibans: a likelihood ratio of about 30.
+/// Maximum absolute weight that documents alone can give a threat family, in milli-decibans: a likelihood ratio of
+/// about 30.
 pub const LEARNED_CAP: i32 = 15_000;
-/// Contributions that a finding names; the others are summed up.
+/// Number of feature contributions listed in a finding. The rest are summed.
 const NAMED: usize = 4;
 
-/// What a model says about a container, and why.
+/// A model's weight for a container, with an explanatory finding.
 pub(super) struct Weighed {
-    /// Milli-decibans.
+    /// In milli-decibans.
     pub(super) weight: i32,
     pub(super) finding: Finding,
-    /// Whether the model abstained on other items.
+    /// Whether the model abstained on some of the goods items.
     pub(super) partial: bool,
 }
 
-/// The weight of the item that speaks most for the family: the model's odds over the odds of all declarations that it was
-/// learned from. Nothing if the model can weigh no item.
+/// Returns the weight of the riskiest goods item: its predicted odds relative to the base odds of the training data.
+/// Returns `None` if the model can score no item.
 pub(super) fn weigh(
     model: &RiskModel,
     family: ThreatFamily,
@@ -42,7 +43,7 @@ pub(super) fn weigh(
     let ratio = i64::from(score.total) - i64::from(model.parts().prior);
     let weight = ratio.clamp(-i64::from(LEARNED_CAP), i64::from(LEARNED_CAP)) as i32;
     let named = model.explain(&score, NAMED);
-    // What every item starts with, and the features that are not named.
+    // The bias term plus the unlisted features.
     let rest = ratio - named.iter().map(|(_, adds)| i64::from(*adds)).sum::<i64>();
     let mut terms: Vec<String> = named
         .iter()
@@ -69,7 +70,7 @@ pub(super) fn weigh(
     })
 }
 
-/// Milli-decibans as decibans with a sign.
+/// Formats milli-decibans as signed decibans.
 fn decibans(milli: i64) -> String {
     let sign = if milli < 0 { '-' } else { '+' };
     let size = milli.unsigned_abs();
@@ -86,7 +87,8 @@ mod tests {
     use crate::risk::{Category, CategoryTable, Feature, Field, ModelParts, Node, Split, Tree};
     use std::sync::Arc;
 
-    /// Origins CO and BE were seen; the tree asks for the odds of the origin, then for the mass.
+    /// Builds a model trained on origins CO and BE. Its tree splits on the origin's odds, then on mass. `risky_score`
+    /// is the value of the CO branch.
     fn model(far: i32) -> RiskModel {
         let category = |key: &str, odds| Category {
             key: key.to_owned(),
@@ -156,7 +158,7 @@ mod tests {
     #[test]
     fn the_item_that_speaks_most_for_it_counts_and_its_sum_adds_up() {
         let known = interpret(&manifest(&["BE", "CO"]), &number(), &narcotics(5_000));
-        // -20.5 + 6 over odds of -20.
+        // A bias of -20.5 dB plus a leaf of 6 dB, relative to a prior of -20 dB.
         assert_eq!(known.weights.of(ThreatFamily::Narcotics), 5_500);
         let said = &known.findings.last().unwrap().detail;
         assert_eq!(
@@ -174,7 +176,7 @@ mod tests {
             known.weights.with(ThreatFamily::Narcotics, 0),
             by_rules.weights.with(ThreatFamily::Narcotics, 0)
         );
-        assert!(by_rules.weights.of(ThreatFamily::Narcotics) > 0, "fruit by the rules");
+        assert!(by_rules.weights.of(ThreatFamily::Narcotics) > 0, "the rules should flag fruit");
     }
 
     #[test]

@@ -1,11 +1,11 @@
-//! Weighing a manifest: by learned models for the families that a policy names one for, by rules for the others.
+//! Scores a manifest. Each threat family uses the policy's trained model if there is one, and rules otherwise.
 //!
-//! A declaration is evidence like any other: what the models say is a log-likelihood ratio, how much more often such goods
-//! items were declared for containers of the family than for others. Names of people and firms are not used: the decision
-//! log holds them sealed, and a weight must follow from what the log holds.
+//! A declaration is treated like any other evidence. A model outputs a log-likelihood ratio: how much more often such
+//! goods were declared for containers with the threat than without. Names of people and companies are not used, because
+//! they are sealed in the decision log and a weight must be reproducible from the log.
 //!
-//! Unknown is not a value. An input that is missing, outside a model's training data, or in a currency without an exchange rate is
-//! not weighed, and a finding says so. Where that leaves a model nothing to go by, the rules weigh.
+//! Unknown inputs are never treated as values. An input is skipped, with a finding, if it is missing, outside the
+//! training data, or in a currency without an exchange rate. If a model has no inputs left, the rules apply.
 
 mod currency;
 mod inputs;
@@ -32,23 +32,23 @@ pub use learned::LEARNED_CAP;
 pub use rules::{Applied, CAP, applied};
 pub use vague::VagueGoods;
 
-/// Name and version of weighing by rules alone.
+/// Interpreter name and version when only rules are used.
 const RULES_VERSION: &str = "manifest-rules/2";
-/// Name and version of weighing with learned models; a digest of which models follows.
+/// Interpreter name and version when trained models are used. A digest of the models is appended.
 const LEARNED_VERSION: &str = "manifest-learned/2";
 
-/// The learned models that weigh manifests, one for each of some families.
+/// The trained models that score manifests, at most one per threat family.
 #[derive(Debug, Clone)]
 pub struct ManifestModels {
     models: Vec<(ThreatFamily, Arc<RiskModel>)>,
-    /// Families whose model is named and cannot be read here.
+    /// Families whose configured model could not be loaded on this node.
     unreadable: Vec<ThreatFamily>,
     rates: Option<Arc<ExchangeRates>>,
     version: String,
 }
 
 impl ManifestModels {
-    /// No models: rules weigh everything.
+    /// Returns an empty set, so that rules do all the scoring.
     pub fn none() -> Self {
         Self {
             models: Vec::new(),
@@ -58,7 +58,7 @@ impl ManifestModels {
         }
     }
 
-    /// Has a family weighed by a model, in place of one that it had. None: the model is named and cannot be read here.
+    /// Sets or replaces the model for `family`. `None` means that a model is configured but could not be loaded.
     #[must_use]
     pub fn with(mut self, family: ThreatFamily, model: Option<Arc<RiskModel>>) -> Self {
         self.models.retain(|(known, _)| *known != family);
@@ -81,14 +81,14 @@ impl ManifestModels {
         families
     }
 
-    /// Has prices converted into the currency of each model by these rates.
+    /// Sets the exchange rates used to convert prices to each model's currency.
     #[must_use]
     pub fn with_rates(mut self, rates: Option<ExchangeRates>) -> Self {
         self.rates = rates.map(Arc::new);
         self
     }
 
-    /// Name and version of the interpreter that these models make: the same for the same models.
+    /// Returns the interpreter name and version, which depend only on the loaded models.
     pub fn version(&self) -> &str {
         &self.version
     }
@@ -107,10 +107,10 @@ fn version_of(models: &[(ThreatFamily, Arc<RiskModel>)]) -> String {
     format!("{LEARNED_VERSION}:{}", digest.get(..16).unwrap_or(&digest))
 }
 
-/// Weighs what is declared about a container. A family with a model takes the model's weight, with one finding that says
-/// what it consists of; all others take that of the rules.
+/// Scores a container's manifest. A family with a model gets the model's weight and a finding that breaks it down.
+/// Other families get the rules' weight.
 ///
-/// Prices are converted by the exchange rates that are valid `at` that time.
+/// Prices are converted with the exchange rates valid at time `at`.
 pub fn interpret_at(
     manifest: &Manifest,
     equipment: &EquipmentId,
@@ -120,7 +120,7 @@ pub fn interpret_at(
     weigh(manifest, equipment, models, Some(at))
 }
 
-/// Like [`interpret_at`] without a time, and so without exchange rates: only prices in a model's own currency are weighed.
+/// Like [`interpret_at`], but without exchange rates. Prices are used only if they are already in the model's currency.
 pub fn interpret(manifest: &Manifest, equipment: &EquipmentId, models: &ManifestModels) -> Interpretation {
     weigh(manifest, equipment, models, None)
 }
@@ -139,7 +139,7 @@ fn weigh(
         let Some(weighed) = learned::weigh(model, *family, manifest, &mut screening) else {
             continue;
         };
-        // Familiar goods do not vouch for those that were left to the rules.
+        // If the model skipped some items, its score for the others must not lower the rules' weight.
         if !weighed.partial || weighed.weight >= known.weights.of(*family) {
             known.weights = known.weights.with(*family, weighed.weight);
             sums.push(weighed.finding);
@@ -147,7 +147,7 @@ fn weigh(
     }
     known.findings.extend(screening.findings().chain(sums));
     for family in &models.unreadable {
-        // The rules' weight is sound, but not what the policy counts on.
+        // The rules' weight is valid, but the policy relies on the model.
         known.ability = known.ability.max(Ability::Degraded);
         known.findings.push(Finding::new(
             FindingCode::ModelUnreadable,

@@ -1,11 +1,13 @@
-//! First weighing of a manifest, by rules.
+//! Rule-based baseline scoring of a manifest.
 //!
-//! Each rule is a plain statement about the declaration with a small weight, set by judgement and not fitted to data:
-//! they are there so that an odd declaration is looked at sooner, and cannot condemn a container (see [`CAP`]). No rule
-//! uses a country, a name or a person. Legal goods that resemble a threat (arms, explosives, radioactive material) weigh
-//! for their family because they must be told apart from it by a sensor, not because declaring them is suspicious.
+//! Each rule is a simple condition with a small weight, chosen by judgement rather than fitted to data. The rules help
+//! prioritise unusual declarations, but are too weak to decide a case alone (see [`CAP`]). No rule uses a country, a
+//! name or a person.
 //!
-//! A mass, code or seal that is not stated weighs nothing, since many sources have no field for it. It only forfeits what speaks
+//! Legal goods that resemble a threat (arms, explosives, radioactive material) add weight to that family because a
+//! sensor must distinguish them from the threat. Declaring them is not suspicious in itself.
+//!
+//! A missing mass, code or seal adds no weight, since many sources have no field for it. At most it forfeits the credit
 //! for a complete declaration.
 
 use portcullis_documents::dangerous_goods::{is_explosive, is_radioactive};
@@ -16,21 +18,21 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 
 use crate::interpretation::Interpretation;
 
-/// All rules together never weigh more than this for or against a family, milli-decibans.
+/// Maximum absolute weight of all rules combined for one family, in milli-decibans.
 pub const CAP: i32 = 6_000;
 
 /// A rule that applies to a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Applied {
-    /// What the rule says, for the officer.
+    /// Description of the rule, shown to officers.
     pub statement: &'static str,
-    /// For which family.
+    /// The threat family that the rule affects.
     pub family: ThreatFamily,
-    /// How much, milli-decibans.
+    /// The rule's weight, in milli-decibans.
     pub weight: i32,
 }
 
-/// Commodity chapters (first two digits) that must be told apart from a threat by a sensor.
+/// Commodity chapters (first two digits) whose goods resemble or commonly conceal a threat, and so need a sensor check.
 const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
     (
         "36",
@@ -43,7 +45,7 @@ const CHAPTERS: [(&str, ThreatFamily, i32, &str); 4] = [
     ("44", ThreatFamily::Narcotics, 500, "wood, a common cover load"),
 ];
 
-/// Headings (first four digits) of the same kind.
+/// Like `CHAPTERS`, for commodity headings (first four digits).
 const HEADINGS: [(&str, ThreatFamily, i32, &str); 3] = [
     ("2844", ThreatFamily::Nuclear, 3_000, "radioactive material is declared"),
     ("2845", ThreatFamily::Nuclear, 1_000, "isotopes are declared"),
@@ -55,7 +57,7 @@ const HEADINGS: [(&str, ThreatFamily, i32, &str); 3] = [
     ),
 ];
 
-/// Words that describe nothing.
+/// Phrases that do not identify any goods.
 const VAGUE: [&str; 8] = [
     "general cargo",
     "said to contain",
@@ -67,7 +69,7 @@ const VAGUE: [&str; 8] = [
     "samples",
 ];
 
-/// Weighs what is declared about a container by rules.
+/// Scores a manifest using only the rules.
 pub(super) fn weigh(manifest: &Manifest, equipment: &EquipmentId) -> Interpretation {
     let mut weights = Weights::ZERO;
     for rule in applied(manifest, equipment) {
@@ -75,7 +77,7 @@ pub(super) fn weigh(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
         weights = weights.with(rule.family, sum);
     }
     let findings = findings(manifest);
-    // A manifest that says nothing about the goods could not be looked at.
+    // A laden container with no descriptions or codes cannot be properly assessed.
     let blank = !manifest.empty
         && manifest
             .goods
@@ -89,7 +91,7 @@ pub(super) fn weigh(manifest: &Manifest, equipment: &EquipmentId) -> Interpretat
     }
 }
 
-/// The rules that apply, in a fixed order.
+/// Returns the matching rules, in a fixed order.
 pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
     let mut rules = Vec::new();
     let mut rule = |applies: bool, statement, family, weight| {
@@ -160,7 +162,7 @@ pub fn applied(manifest: &Manifest, equipment: &EquipmentId) -> Vec<Applied> {
 }
 
 fn findings(manifest: &Manifest) -> Vec<Finding> {
-    /// A manifest may have 999 items; the first few odd ones make the point.
+    /// A manifest may have 999 items. Reporting the first few is enough.
     const EACH_MAX: usize = 10;
     let mut findings = Vec::new();
     let mut each = |code, test: fn(&GoodsItem) -> bool, detail: &str| {
@@ -207,7 +209,7 @@ fn net_above_gross(item: &GoodsItem) -> bool {
     matches!((item.net_mass_g, item.gross_mass_g), (Some(net), Some(gross)) if net > gross)
 }
 
-/// HS codes have 6 digits, national ones 8 to 12.
+/// HS codes have 6 digits, and national codes have 8 to 12.
 fn odd_code(item: &GoodsItem) -> bool {
     let code = &item.commodity_code;
     !matches!(code.len(), 6 | 8..=12) || !code.bytes().all(|byte| byte.is_ascii_digit())
@@ -215,7 +217,7 @@ fn odd_code(item: &GoodsItem) -> bool {
 
 fn is_vague(item: &GoodsItem) -> bool {
     let description = item.description.to_lowercase();
-    // A code says what the goods are where a source sends no words.
+    // A valid commodity code makes up for a missing description.
     let wordless = description.trim().chars().count() < 3 && odd_code(item);
     wordless || VAGUE.iter().any(|words| description.contains(words))
 }

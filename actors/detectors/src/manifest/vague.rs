@@ -1,13 +1,14 @@
-//! Goods descriptions that do not say what the goods are.
+//! Detects goods descriptions that are too vague to identify the goods.
 //!
-//! The check gives a finding for officers and targeting rules. It adds no weight, so a port's list never changes evidence.
+//! The check produces a finding for officers and targeting rules. It adds no weight, so a port's custom terms never
+//! change the evidence.
 
 use std::collections::BTreeSet;
 
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 
-/// Words for any goods, or for a whole branch of trade.
+/// Words that apply to any goods or to a whole industry.
 const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid apparatus apparel appliance art article artwork \
     assorted assortment attached auto automotive baby baggage bathroom bazaar beauty belonging birthday business cargo catering \
     chemical christmas cleaning clothes clothing collection commercial commodity component consignment consol consolidated \
@@ -22,7 +23,7 @@ const GENERIC: &str = "accessory accessories adapter adaptor agricultural aid ap
     technical test textile thing tool unknown unspecified various vehicle ware waste xmas \
     diverses ersatzteile geschenk muster sammelgut teile waren divers marchandise pièce cadeau mercancía mercancia repuesto varios";
 
-/// Vague as a whole, although one of their words may name goods.
+/// Phrases that are vague even though they may contain a specific word.
 const PHRASES: &str = "all kinds, car parts, car accessories, truck parts, motor parts, engine parts, fresh fruit, fruit products, \
     animal products, live animals, live plants, printed matter, printed material, white goods, dry goods, dry cargo, \
     bill of lading, packing list, load and count, load stow and count, not restricted, pet products, hair products";
@@ -37,27 +38,26 @@ const FILLER: &str = "according ambient an analysis and are as at brand by code 
     cbm cl cm ft gr gram gross kg kgs kilo lb lbs liter litre ltr ml mm mt net one oz qty quantity three ton tonne total two \
     weight year";
 
-/// Packaging, which is the goods only together with a material: `steel drums`.
+/// Packaging terms. They identify goods only when preceded by a material, as in `steel drums`.
 const PACKAGING: &str = "bag bale barrel bottle box bundle carton case colli container crate ctn drum each fcl ibc lcl lot pack \
     package packaging packed packet pair pallet parcel pc pcs piece pkg plt pouch roll sack set skid stillage tub unit";
 
 const MATERIALS: &str = "iron leather metal plastic polyester rubber steel synthetic wood wooden";
 
-/// A finding names at most so many goods items.
+/// Maximum number of goods items listed in a finding.
 const ITEMS_NAMED: usize = 10;
 
 /// Finds goods descriptions in which nothing is left after vague terms, filler, quantities and packaging are removed.
 #[derive(Debug, Clone)]
 pub struct VagueGoods {
     terms: BTreeSet<Vec<String>>,
-    /// The words of the longest term.
     longest: usize,
     packaging: BTreeSet<String>,
     materials: BTreeSet<String>,
 }
 
 impl VagueGoods {
-    /// The built-in list with a port's own words and phrases. Case, punctuation, numbers and English plurals are ignored.
+    /// Combines the built-in terms with a port's own. Matching ignores case, punctuation, numbers and English plurals.
     pub fn new(extra_terms: &[String]) -> Self {
         let single = [GENERIC, FILLER, PACKAGING, MATERIALS].map(str::split_whitespace);
         let all = single.into_iter().flatten().chain(PHRASES.split(','));
@@ -70,7 +70,8 @@ impl VagueGoods {
         }
     }
 
-    /// One `GOODS_VAGUE` that names the vague items by position, or nothing. It never quotes a description.
+    /// Returns at most one `GOODS_VAGUE` finding, which lists the vague items by position and never quotes a
+    /// description.
     pub fn findings(&self, manifest: &Manifest) -> Vec<Finding> {
         let items = (1_usize..).zip(&manifest.goods);
         let vague = items.filter(|(_, item)| !manifest.empty && self.is_vague_item(item));
@@ -89,7 +90,7 @@ impl VagueGoods {
         vec![Finding::new(FindingCode::GoodsVague, "goods.description", detail)]
     }
 
-    /// Some sources send codes instead of words.
+    /// An empty description is acceptable if the item has a code, because some sources send only codes.
     fn is_vague_item(&self, item: &GoodsItem) -> bool {
         match item.description.trim() {
             "" => item.commodity_code.is_empty() && item.dangerous_goods.is_none(),
@@ -99,7 +100,7 @@ impl VagueGoods {
 
     fn is_vague(&self, description: &str) -> bool {
         let words = words(description);
-        // `steel drums` are goods, while `steel parts in drums` and `general cargo on wooden pallets` name none.
+        // `steel drums` identifies goods, but `steel parts in drums` and `general cargo on wooden pallets` do not.
         if let [.., material, packaging] = words.as_slice()
             && self.materials.contains(material)
             && self.packaging.contains(packaging)
@@ -117,7 +118,7 @@ impl VagueGoods {
     }
 }
 
-/// In lower case and the singular, without numbers and single Latin letters.
+/// Splits `text` into lower-case singular words, dropping numbers and single ASCII letters.
 fn words(text: &str) -> Vec<String> {
     let all = text.split(|sign: char| !sign.is_alphabetic());
     let singular = |word: String| match (
@@ -202,7 +203,7 @@ mod tests {
         assert_eq!(list.findings(&manifest), []);
     }
 
-    /// The list was written from descriptions with an even CRC-32.
+    /// The term list was built from descriptions with an even CRC-32, so those with an odd one form the test set.
     fn is_held_out(description: &str) -> bool {
         let shift = |crc: u32, _| (crc >> 1) ^ ((crc & 1) * 0xedb8_8320);
         let bytes = description.trim().to_lowercase().into_bytes();

@@ -1,7 +1,7 @@
-//! Energy calibrations in all the ways in which documents write them, brought to the polynomial that interpreters take.
+//! Parses the various N42 energy calibration formats and converts them to the polynomial that interpreters use.
 //!
-//! The edition of 2006 lets a calibration name its model and its unit, the one of 2012 lets it list the edges of all channels.
-//! Both let spectra refer to a calibration that stands elsewhere.
+//! In the 2006 edition, a calibration may specify its model and unit. In the 2012 edition, it may list every channel
+//! edge. In both, a spectrum may reference a calibration elsewhere in the document.
 
 use std::rc::Rc;
 
@@ -12,36 +12,38 @@ use super::deviations::Deviations;
 use super::notes::Notes;
 use crate::xml::Element;
 
-/// The most coefficients of a polynomial.
+/// Maximum number of polynomial coefficients.
 const COEFFICIENTS_MAX: usize = 16;
-/// No gamma ray of a container has more, keV. A calibration that goes further means something else.
+/// Highest plausible end of a spectrum. Cargo emits no gamma rays above this, so a larger value suggests a mislabelled
+/// calibration.
 const HIGHEST_KEV: f64 = 50_000.0;
-/// No spectrum ends below this, keV: so little energy does not leave a detector's housing.
+/// Lowest plausible end of a spectrum. Weaker photons cannot penetrate a detector's housing.
 const LOWEST_KEV: f64 = 10.0;
-/// Spectra of fewer channels are coarse counts, whose ends say nothing.
+/// Spectra with fewer channels are coarse counts, so their energy range is not checked.
 const CHANNELS_LEAST: usize = 32;
 
-/// Where the channels of a spectrum lie, as a document says it. All energies are in keV.
+/// An energy calibration as written in the document. All energies are in keV.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Scale {
-    /// The lower edge of channel i is the polynomial in i.
+    /// The polynomial evaluated at i gives the lower edge of channel i.
     Polynomial(Vec<f64>),
-    /// The same in i divided by the number of channels; a fifth coefficient c adds c / (1 + 60 i/n).
+    /// A polynomial in i/n, where n is the number of channels. A fifth coefficient c adds c / (1 + 60 i/n).
     FullRangeFraction(Vec<f64>),
-    /// The lower edge of each channel, and perhaps the upper one of the last.
+    /// The lower edge of each channel, optionally followed by the upper edge of the last.
     Edges(Vec<f64>),
-    /// Energies of some channels; between them they rise evenly.
+    /// (channel, energy) points, interpolated linearly.
     Points(Vec<(f64, f64)>),
-    /// Another scale with its non-linearity corrected.
+    /// A base scale with a non-linearity correction.
     Corrected(Rc<Scale>, Rc<Deviations>),
 }
 
-/// A scale for a spectrum of so many channels.
+/// An energy scale resolved for a specific number of channels.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Placed {
-    /// The lower edge of channel i is the polynomial in i; empty if nothing is known.
+    /// Evaluated at i, gives the lower edge of channel i. Empty if the calibration is unknown.
     pub(super) polynomial: Vec<f64>,
-    /// The edges as they are, where no polynomial comes near enough; counts have to be spread anew over those of `polynomial`.
+    /// The original channel edges, if no polynomial fits them. The counts must then be rebinned to the channels of
+    /// `polynomial`.
     pub(super) edges: Option<Vec<f64>>,
 }
 
@@ -52,7 +54,7 @@ impl Placed {
         (!self.polynomial.is_empty() && energy.is_finite()).then_some(energy)
     }
 
-    /// Spreads counts over the channels of `polynomial`, if their own edges are others. Their sum stays.
+    /// Rebins counts from the original edges to the channels of `polynomial`, if they differ. Preserves the total.
     pub(super) fn spread(&self, counts: Vec<u32>) -> Vec<u32> {
         let Some(edges) = &self.edges else { return counts };
         let mut below = 0_f64;
@@ -81,7 +83,7 @@ impl Placed {
 }
 
 impl Scale {
-    /// Reads a `Calibration` of the edition of 2006; none if it is of something else than energy, or cannot be read.
+    /// Parses a 2006 `Calibration`. Returns `None` if it is invalid or is not an energy calibration.
     pub(super) fn of_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let is_energy = |kind: &str| kind.is_empty() || kind.eq_ignore_ascii_case("Energy");
         if !calibration.attribute("Type").is_none_or(is_energy) {
@@ -135,7 +137,7 @@ impl Scale {
         if let [(channel, energy)] = points.as_slice()
             && *channel > 0.0
         {
-            // One point is the width of a channel.
+            // A single point defines a linear scale through the origin.
             return Some(Self::Polynomial(vec![0.0, energy / channel]));
         }
         if points.len() < 2 {
@@ -145,7 +147,7 @@ impl Scale {
         Some(Self::Points(points))
     }
 
-    /// Reads an `EnergyCalibration` of the edition of 2012.
+    /// Parses a 2012 `EnergyCalibration`.
     pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let scale = match calibration.child("CoefficientValues") {
             Some(values) => Self::Polynomial(polynomial(&values.text, values.name, notes)?),
@@ -160,7 +162,8 @@ impl Scale {
         })
     }
 
-    /// The scale for a spectrum of so many channels. What cannot be is a finding, and nothing is known then.
+    /// Resolves the scale for a spectrum with `channels` channels. An implausible calibration is reported as a finding,
+    /// and invalid edges give an empty scale.
     pub(super) fn place(&self, channels: usize, notes: &mut Notes) -> Placed {
         let size = channels.max(1) as f64;
         let as_fraction = |values: &[f64]| -> Vec<f64> {
@@ -189,7 +192,7 @@ impl Scale {
                 if channels < CHANNELS_LEAST || (LOWEST_KEV..=HIGHEST_KEV).contains(&highest) {
                     return known(values.clone());
                 }
-                // What is written under a wrong name, or in another unit, still says what it means.
+                // The model or unit may be mislabelled, so try the likely alternatives.
                 let fraction = as_fraction(values);
                 let million: Vec<f64> = values.iter().map(|value| value * 1_000.0).collect();
                 for (meant, as_what) in [(fraction, "fractions of the full range"), (million, "MeV")] {
@@ -252,7 +255,7 @@ impl Scale {
     }
 }
 
-/// The readable points of an `ArrayXY`. A second number in a coordinate is its uncertainty.
+/// Returns the valid points of an `ArrayXY`. A second number in a coordinate is its uncertainty, and is ignored.
 pub(super) fn points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f64)> + 'e {
     let first = |point: &Element<'_>, name: &str| {
         let text = point.text_at(&[name])?.split_ascii_whitespace().next()?;
@@ -262,14 +265,15 @@ pub(super) fn points<'e>(array: &'e Element<'_>) -> impl Iterator<Item = (f64, f
     points.filter_map(move |point| Some((first(point, "X")?, first(point, "Y")?)))
 }
 
-/// The edge after the last: channels get wider as they did before.
+/// Extrapolates the next edge, continuing the trend in channel widths.
 fn next_edge(edges: &[f64]) -> Option<f64> {
     let [.., before, last] = edges else { return None };
     let bent = edges.iter().rev().nth(2).map(|first| first + 3.0 * (last - before));
     Some(bent.filter(|next| next > last).unwrap_or(2.0 * last - before))
 }
 
-/// The polynomial through five of the edges, if it comes near all of them.
+/// Fits a polynomial through five of the edges. If it misses any edge by more than half a channel, returns a linear
+/// scale and keeps the edges for rebinning.
 fn by_edges(edges: Vec<f64>, notes: &mut Notes) -> Placed {
     let channels = edges.len().saturating_sub(1);
     let rising = edges.iter().zip(edges.iter().skip(1)).all(|(low, high)| low <= high);
@@ -301,9 +305,9 @@ fn by_edges(edges: Vec<f64>, notes: &mut Notes) -> Placed {
     }
 }
 
-/// Coefficients of the polynomial through the edges of these channels: Newton's divided differences, multiplied out.
+/// Returns the coefficients of the polynomial through the edges at `nodes`, using Newton's divided differences.
 fn through(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
-    // In parts of the whole, so that powers stay small.
+    // Normalise x to the unit interval, so that its powers stay small.
     let size = nodes.last().copied().unwrap_or(1).max(1) as f64;
     let x: Vec<f64> = nodes.iter().map(|node| *node as f64 / size).collect();
     let mut differences: Vec<f64> = nodes.iter().filter_map(|node| edges.get(*node).copied()).collect();
@@ -314,7 +318,7 @@ fn through(nodes: &[usize], edges: &[f64]) -> Vec<f64> {
     }
     let mut coefficients: Vec<f64> = Vec::new();
     for (difference, node) in differences.iter().zip(&x).rev() {
-        // Times (x - node), plus the next difference.
+        // Multiply by (x - node) and add the next difference.
         let mut next = vec![0.0; coefficients.len() + 1];
         for (power, coefficient) in coefficients.iter().enumerate() {
             next[power + 1] += coefficient;
@@ -335,7 +339,7 @@ pub(super) fn evaluate(polynomial: &[f64], x: f64) -> f64 {
     polynomial.iter().rev().fold(0.0, |sum, term| sum * x + term)
 }
 
-/// Coefficients of a polynomial. The schema wants three; devices write two to five.
+/// Parses polynomial coefficients. The schema requires three, but devices write two to five.
 fn polynomial(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     let values = numbers(text, COEFFICIENTS_MAX, field, notes)?;
     if values.len() != 3 {
@@ -350,7 +354,8 @@ fn edge_list(text: &str, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     numbers(text, CHANNELS_MAX + 1, field, notes)
 }
 
-/// Numbers with white space between them, at most so many. A decimal comma, and commas between numbers, are noted.
+/// Parses up to `max_len` whitespace-separated numbers. Decimal commas and comma separators are accepted with a
+/// finding.
 pub(super) fn numbers(text: &str, most: usize, field: &str, notes: &mut Notes) -> Option<Vec<f64>> {
     let read = |text: &str, between: fn(char) -> bool| -> Option<Vec<f64>> {
         text.split(between)
@@ -418,7 +423,7 @@ mod tests {
         let (scale, notes) = placed(&Scale::FullRangeFraction(vec![-4.0, 3_000.0, 40.0]), 1_024);
         near(&scale, &[(0, -4.0), (512, 1_506.0), (1_024, 3_036.0)]);
         assert_eq!((scale.edges, notes), (None, vec![]));
-        // The fifth term counts near the lower end only.
+        // The fifth term matters only at low energies.
         let (scale, _) = placed(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 6.0]), 64);
         near(&scale, &[(0, 6.0)]);
         let (scale, _) = placed(&Scale::FullRangeFraction(vec![0.0, 3_000.0, 0.0, 0.0, 30.0]), 1_024);

@@ -1,34 +1,33 @@
-//! Counts by channel as N42.42 writes them: numbers with white space between them.
+//! Parses N42.42 channel data: whitespace-separated counts.
 //!
-//! They are most of a document, and nearly all are short and whole. So two readers share the work: the quick one takes whole
-//! blocks of bytes and knows only whole numbers of at most eight digits; it leaves a text at the first block with anything
-//! else, and the thorough one, which knows every spelling and all that can be wrong, reads on from there. Both give their
-//! numbers to one [`Tally`].
+//! Counts make up most of a document, and nearly all are small integers. A fast path parses whole blocks of bytes and
+//! handles only integers of up to eight digits. At the first block with anything else, a slow path takes over and
+//! handles all number formats and errors. Both feed the same [`Tally`].
 
 use super::values::shortened;
 
-/// What counts by channel come to.
+/// Summary of parsed channel data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Channels {
-    /// How many channels there are.
+    /// Number of channels.
     pub(super) len: usize,
-    /// Sum, rounded.
+    /// Sum of all counts, rounded.
     pub(super) total: u64,
-    /// Some counts were not whole.
+    /// Whether any count had a fractional part.
     pub(super) fractional: bool,
 }
 
-/// Why channel data cannot be read.
+/// An error in channel data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum BadCounts {
-    /// A value that is no count.
+    /// A value is not a valid count.
     Value(String),
-    /// More channels than are left of the limit.
+    /// The number of channels exceeds the limit.
     TooMany,
 }
 
-/// Reads white-space separated counts, and appends them to `words` if they are to be kept. With `counted_zeros`, `0 n` stands
-/// for n zeros, in `words` as well; runs may cross lines. At most `limit` channels are taken.
+/// Parses at most `limit` channels, appending the values to `output` if given. With `counted_zeros`, `0 n` encodes n
+/// zeros and stays encoded in `output`. Runs may cross lines.
 pub(super) fn channels(
     text: &str,
     counted_zeros: bool,
@@ -46,11 +45,11 @@ pub(super) fn channels(
     })
 }
 
-/// What the numbers of a text have come to so far.
+/// Running totals of the values parsed so far.
 #[derive(Debug, Clone, Copy)]
 struct Tally {
     counted_zeros: bool,
-    /// The last number was a zero whose count comes next.
+    /// The last value was a zero, so the next is its run length.
     zero_waits: bool,
     len: usize,
     whole: u64,
@@ -70,8 +69,10 @@ impl Tally {
         }
     }
 
-    /// Takes the next numbers; false if one is the length of a run of zeros, and zero. As no run has that length, each zero
-    /// starts a run, or is wrong. Which numbers are zeros cannot be foretold, so nothing in the loop is a branch.
+    /// Adds integer values. Returns false if a run length is zero.
+    ///
+    /// Since no valid run length is zero, every zero either starts a run or is an error. The loop is branchless because
+    /// zeros are unpredictable.
     #[inline(always)]
     fn take(&mut self, numbers: &[u32]) -> bool {
         let mut all: u64 = 0;
@@ -98,7 +99,6 @@ impl Tally {
         true
     }
 
-    /// Takes a count that is not whole.
     fn take_part(&mut self, value: f64) {
         self.fractional = true;
         self.parts += value;
@@ -106,16 +106,16 @@ impl Tally {
     }
 }
 
-/// Bytes that the quick reader looks at together: as many as a word has bits.
+/// Block size of the fast path: one byte per bit of a `u64` mask.
 const BLOCK: usize = 64;
 
-/// Takes the numbers that end in the whole blocks at the start of a text, up to the first block with something that it does
-/// not know or that is wrong; of that one it takes nothing. Returns how many bytes were read.
+/// Parses the numbers that end within the leading full blocks. Stops before the first block with unsupported or invalid
+/// content. Returns the number of bytes consumed.
 fn quick(bytes: &[u8], tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limit: usize) -> usize {
     let mut read = 0;
     for (index, block) in bytes.as_chunks::<BLOCK>().0.iter().enumerate() {
         let Some(mut spaces) = spaces(block) else { break };
-        // Numbers have a space between them.
+        // Each number takes at least two bytes, including its separator.
         let mut numbers = [0_u32; BLOCK / 2];
         let mut found = 0;
         let mut start = read;
@@ -151,10 +151,11 @@ fn quick(bytes: &[u8], tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limi
     read
 }
 
-/// A bit for each byte that is white space, the first byte lowest; none if a byte is neither that nor a digit.
+/// Returns a bit mask of the whitespace bytes, with the first byte in the lowest bit. Returns `None` if any other byte
+/// is not a digit.
 #[inline(always)]
 fn spaces(block: &[u8; BLOCK]) -> Option<u64> {
-    /// Brings the lowest bits of eight bytes together in the highest byte.
+    /// Multiplying by this gathers the low bits of eight bytes into the top byte.
     const GATHER: u64 = 0x0102_0408_1020_4080;
     let mut is_space = [0_u8; BLOCK];
     let mut odd = false;
@@ -169,14 +170,14 @@ fn spaces(block: &[u8; BLOCK]) -> Option<u64> {
     (!odd).then_some(bits)
 }
 
-/// The number that the `digits` digits before `end` are. They are looked at together and not one after the other (D. Lemire,
-/// "Number parsing at a gigabyte per second", Softw. Pract. Exp. 51 (2021) 1700): what stands before them becomes zeros,
-/// then there are pairs, then fours.
+/// Parses the `digits` digits before `end` using SWAR (D. Lemire, "Number parsing at a gigabyte per second", Softw.
+/// Pract. Exp. 51 (2021) 1700). Masks out the preceding bytes, combines adjacent digits into pairs, then combines the
+/// pairs.
 #[inline(always)]
 fn up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
     let four = match bytes.get(..end).and_then(<[u8]>::last_chunk) {
         Some(four) => u32::from_le_bytes(*four),
-        // Before the first digit of a text stands nothing.
+        // Fewer than four bytes precede `end`, so pad with zeros.
         None => bytes
             .iter()
             .take(end)
@@ -187,13 +188,13 @@ fn up_to_4_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
     (pairs & 0x00ff_00ff).wrapping_mul(100 * 0x1_0000 + 1) >> 16
 }
 
-/// Like [`up_to_4_digits`] for more of them.
+/// Like [`up_to_4_digits`], for five to eight digits.
 #[inline(always)]
 fn up_to_8_digits(bytes: &[u8], end: usize, digits: usize) -> u32 {
     10_000 * up_to_4_digits(bytes, end - 4, digits - 4) + up_to_4_digits(bytes, end, 4)
 }
 
-/// Takes what is left of a text, number by number.
+/// Parses the remaining text one token at a time.
 fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, limit: usize) -> Result<(), BadCounts> {
     let mut keep = |word: u32| {
         if let Some(words) = &mut words {
@@ -215,7 +216,7 @@ fn thorough(text: &str, tally: &mut Tally, mut words: Option<&mut Vec<u32>>, lim
             Count::Part(_) if tally.zero_waits => return Err(wrong_run()),
             Count::Part(value) => {
                 tally.take_part(value);
-                // Checked against the range of u32 when it was read.
+                // `parse_count` has checked that the value fits in a `u32`.
                 let rounded = value.round() as u32;
                 keep(rounded);
                 if tally.counted_zeros && rounded == 0 {
@@ -240,7 +241,7 @@ enum Count {
     Part(f64),
 }
 
-/// A count in any spelling: with a fraction, an exponent, a sign or many digits.
+/// Parses a count in any format: with a fraction, an exponent, a sign or many digits.
 fn count(token: &str) -> Result<Count, String> {
     if let Ok(number) = token.parse() {
         return Ok(Count::Whole(number));
@@ -266,7 +267,7 @@ mod tests {
     use super::super::packed::PackedCounts;
     use super::*;
 
-    /// Each channel, and what all come to.
+    /// Returns the unpacked counts and their summary.
     fn counts_of(text: &str, counted_zeros: bool) -> Result<(Vec<u32>, Channels), BadCounts> {
         let mut words = Vec::new();
         let read = channels(text, counted_zeros, Some(&mut words), 100)?;
@@ -305,7 +306,7 @@ mod tests {
 
     #[test]
     fn counts_of_any_length_are_read_alike_wherever_a_text_ends() {
-        // Around each length the least and the greatest number, with what may stand behind it.
+        // The smallest and largest number of each length, combined with each separator.
         let numbers: Vec<u64> = (0..=9)
             .flat_map(|digits| [10_u64.pow(digits), 10_u64.pow(digits) - 1])
             .collect();
@@ -347,7 +348,7 @@ mod tests {
         assert_eq!(channels("0 4294967295", true, None, 10), Err(BadCounts::TooMany));
     }
 
-    /// A text of numbers with some of the oddities that devices write between and in them.
+    /// Generates channel data with the irregular numbers and separators that devices produce.
     fn spelled() -> impl Strategy<Value = String> {
         let number = prop_oneof![
             6 => Just("0".to_owned()),

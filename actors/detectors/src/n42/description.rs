@@ -1,4 +1,4 @@
-//! What a document says about a gamma detector: its material and its resolution at 662 keV.
+//! Extracts a gamma detector's material and its resolution at 662 keV from a document.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
@@ -8,12 +8,12 @@ use super::calibration::{Placed, evaluate, numbers, points};
 use super::notes::Notes;
 use crate::xml::Element;
 
-/// The Cs-137 line, at which resolution is quoted, keV.
+/// The Cs-137 line, at which resolution is conventionally quoted.
 const REFERENCE_KEV: f64 = 661.657;
-/// Germanium reaches about 1 keV there; anything narrower is a placeholder.
+/// Germanium achieves about 1 keV at 662 keV, so a width below this limit must be a placeholder.
 const FWHM_MIN_KEV: f64 = 0.3;
 
-/// Material and resolution named in these texts: kind codes, descriptions, names. Earlier texts take precedence.
+/// Extracts material and resolution from detector kind codes, descriptions and names. Earlier texts take precedence.
 pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> DetectorDescription {
     texts.into_iter().fold(DetectorDescription::default(), |known, text| {
         let text = text.to_ascii_lowercase();
@@ -25,7 +25,7 @@ pub(super) fn from_texts<'t>(texts: impl IntoIterator<Item = &'t str>) -> Detect
     })
 }
 
-/// `known`, with its gaps filled from `other`.
+/// Returns `known` with its missing fields filled from `other`.
 pub(super) fn completed(known: DetectorDescription, other: DetectorDescription) -> DetectorDescription {
     DetectorDescription {
         material: known.material.or(other.material),
@@ -33,7 +33,7 @@ pub(super) fn completed(known: DetectorDescription, other: DetectorDescription) 
     }
 }
 
-/// The material that a lower-case word names.
+/// Maps a lower-case word to a detector material.
 fn material(word: &str) -> Option<DetectorMaterial> {
     Some(match word {
         "pvt" | "ps" | "plastic" | "polyvinyl" | "polyvinyltoluene" | "polystyrene" => DetectorMaterial::Pvt,
@@ -46,7 +46,8 @@ fn material(word: &str) -> Option<DetectorMaterial> {
     })
 }
 
-/// A resolution such as `7.5 % FWHM at 662 keV`. A bare percentage is an efficiency, as in `HPGe 50%`.
+/// Parses a resolution such as `7.5 % FWHM at 662 keV`. Ignores a bare percentage as in `HPGe 50%`, which is an
+/// efficiency.
 fn quoted_fwhm(text: &str) -> Option<f64> {
     let mut clauses = text.split([',', ';']);
     let clause = clauses.find(|clause| clause.contains("fwhm") || clause.contains("resolution"))?;
@@ -69,17 +70,17 @@ fn plausible(fwhm_kev: f64) -> Option<f64> {
 /// A resolution calibration.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Resolution {
-    /// FWHM at 662 keV, keV.
+    /// FWHM at 662 keV, in keV.
     Kev(f64),
     /// FWHM in channels as a polynomial in the channel number.
     Channels([f64; TERMS_MAX]),
 }
 
-/// The most coefficients of a resolution polynomial.
+/// Maximum number of coefficients in a resolution polynomial.
 const TERMS_MAX: usize = 6;
 
 impl Resolution {
-    /// Reads an `FWHMCalibration` of 2012.
+    /// Parses a 2012 `FWHMCalibration`.
     pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let mut list = |name| numbers(calibration.text_at(&[name])?, CHANNELS_MAX, name, notes);
         let pairs = list("EnergyValues").zip(list("FWHMValues"));
@@ -89,7 +90,7 @@ impl Resolution {
         or_reported(read.map(Self::Kev), notes)
     }
 
-    /// Reads a `Calibration` of 2006; none if it is not of type `FWHM`.
+    /// Parses a 2006 `Calibration`. Returns `None` if it is unusable or its type is not `FWHM`.
     pub(super) fn of_2006(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         if !calibration.attribute("Type")?.eq_ignore_ascii_case("FWHM") {
             return None;
@@ -109,7 +110,7 @@ impl Resolution {
         or_reported(read, notes)
     }
 
-    /// FWHM at 662 keV for a spectrum with this energy scale, keV.
+    /// Returns the FWHM at 662 keV, in keV, for a spectrum with the given energy scale.
     pub(super) fn fwhm_662_kev(&self, scale: &Placed, channels: usize, notes: &mut Notes) -> Option<f64> {
         let terms = match self {
             Self::Kev(fwhm) => return Some(*fwhm),
@@ -140,7 +141,8 @@ fn polynomial(calibration: &Element<'_>, notes: &mut Notes) -> Option<[f64; TERM
     Some(std::array::from_fn(|power| values.get(power).copied().unwrap_or(0.0)))
 }
 
-/// FWHM at 662 keV from pairs of energy and FWHM: a power law between neighbours, the square root of energy beyond them.
+/// Estimates the FWHM at 662 keV from (energy, FWHM) pairs. Interpolates with a power law, and extrapolates with the
+/// square root of energy.
 fn interpolated(pairs: impl Iterator<Item = (f64, f64)>) -> Option<f64> {
     let (below, above): (Vec<_>, Vec<_>) = pairs
         .filter(|(energy, fwhm)| *energy > 0.0 && *fwhm > 0.0)

@@ -9,15 +9,16 @@ use super::calibration::numbers;
 use super::notes::Notes;
 use crate::xml::Element;
 
-/// The most pairs of one calibration.
+/// Maximum number of deviation pairs per calibration.
 const PAIRS_MAX: usize = 1024;
 
-/// Uncorrected energies, rising, each with its offset, keV.
+/// (uncorrected energy, offset) pairs in keV, sorted by energy.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Deviations(Vec<(f64, f64)>);
 
 impl Deviations {
-    /// Reads a `NonlinearityCorrection`; none if it corrects nothing or is unusable, which is reported.
+    /// Parses a 2006 `NonlinearityCorrection`. Returns `None` if all offsets are zero or the pairs are invalid. Invalid
+    /// pairs also produce a finding.
     pub(super) fn of_2006(correction: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         let pair = |deviation: &Element<'_>| match numbers(&deviation.text, 2, correction.name, notes)?.as_slice() {
             [energy, offset] => Some((*energy, *offset)),
@@ -27,7 +28,7 @@ impl Deviations {
         Self::checked(pairs, correction.name, notes)
     }
 
-    /// The same for an `EnergyCalibration`.
+    /// Like `parse_2006`, for a 2012 `EnergyCalibration`.
     pub(super) fn of_2012(calibration: &Element<'_>, notes: &mut Notes) -> Option<Self> {
         const FIELD: &str = "EnergyDeviationValues";
         let offsets = numbers(calibration.text_at(&[FIELD])?, PAIRS_MAX, FIELD, notes)?;
@@ -55,7 +56,7 @@ impl Deviations {
         read
     }
 
-    /// None unless the corrected energy rises with the uncorrected one.
+    /// Returns `None` unless the corrected energy strictly increases with the uncorrected energy.
     fn new(mut pairs: Vec<(f64, f64)>) -> Option<Self> {
         pairs.sort_by(|a, b| a.0.total_cmp(&b.0));
         pairs.dedup();
@@ -70,7 +71,7 @@ impl Deviations {
         rising.then(|| Self(uncorrected.collect()))
     }
 
-    /// The true energy. Offsets are interpolated linearly, and constant beyond the outermost pairs.
+    /// Returns the true energy. Offsets are interpolated linearly, and are constant beyond the outermost pairs.
     pub(super) fn corrected(&self, energy: f64) -> f64 {
         let (below, above) = self.0.split_at(self.0.partition_point(|(at, _)| *at <= energy));
         energy

@@ -1,4 +1,4 @@
-//! Elements that both forms have under different names: durations, times, compression, flags.
+//! Parses values that both N42 editions have under different names: durations, times, compression and flags.
 
 use portcullis_domain::finding::FindingCode;
 
@@ -6,7 +6,7 @@ use super::notes::Notes;
 use super::{N42Error, place, values};
 use crate::xml::Element;
 
-/// A duration under one of these names. An empty element counts as missing.
+/// Parses a duration, in microseconds, from the child with one of `names`. An empty element counts as missing.
 pub(super) fn duration(element: &Element<'_>, names: &[&str], notes: &mut Notes) -> Result<Option<u64>, N42Error> {
     let Some(found) = names.iter().find_map(|name| element.child(name)) else {
         return Ok(None);
@@ -28,8 +28,10 @@ pub(super) fn duration(element: &Element<'_>, names: &[&str], notes: &mut Notes)
     Ok(Some(read.us))
 }
 
-/// How long an interval lasted, as far as its document says it around the counts. What cannot be read matters only to counts that
-/// bring no time of their own: markers have none.
+/// Real and live time inherited from the elements that enclose the counts.
+///
+/// A parse error is deferred, and is fatal only for counts without a time of their own. Markers, which have no counts,
+/// are unaffected.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Around {
     pub(super) real_us: Option<u64>,
@@ -38,7 +40,7 @@ pub(super) struct Around {
 }
 
 impl Around {
-    /// Takes in what one of the levels above the counts says, which holds before what was said further up.
+    /// Reads the times of an enclosing element. They override those from outer elements.
     pub(super) fn take(&mut self, element: &Element<'_>, real: &[&str], live: &[&str], notes: &mut Notes) {
         for (names, time) in [(real, &mut self.real_us), (live, &mut self.live_us)] {
             match duration(element, names, notes) {
@@ -55,7 +57,7 @@ impl Around {
         }
     }
 
-    /// Real and live time of counts that may say their own.
+    /// Returns the real and live time of a counts element. The live time falls back to the inherited value.
     pub(super) fn times(
         &self,
         counts: &Element<'_>,
@@ -78,7 +80,8 @@ impl Around {
     }
 }
 
-/// A start time under one of these names. What cannot be read is a finding: counts are worth having without it.
+/// Parses a start time from the child with one of `names`. An invalid time is only a finding, because the counts are
+/// still usable.
 pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Notes) -> Option<i64> {
     let found = names.iter().find_map(|name| element.child(name))?;
     match values::time_ms(found.trimmed()) {
@@ -99,14 +102,15 @@ pub(super) fn start_time(element: &Element<'_>, names: &[&str], notes: &mut Note
     }
 }
 
-/// A start time without a zone, as if it were UTC.
+/// Parses a start time that has no time zone as if it were UTC.
 pub(super) fn local_start_time(element: &Element<'_>, names: &[&str]) -> Option<i64> {
     let text = names.iter().find_map(|name| element.child(name))?.trimmed();
     let is_local = values::time_ms(text) == Ok(None);
     is_local.then(|| values::time_ms(&format!("{text}Z")).ok()?)?
 }
 
-/// Whether runs of zeros are counted. Either edition's attribute is taken in either form.
+/// Returns whether `data` uses `CountedZeroes` compression. Also accepts the other edition's attribute name, with a
+/// finding.
 pub(super) fn compression(data: &Element<'_>, own: &str, other: &str, notes: &mut Notes) -> Result<bool, N42Error> {
     let value = data.attribute(own).or_else(|| {
         let value = data.attribute(other)?;
@@ -140,7 +144,7 @@ pub(super) fn compression(data: &Element<'_>, own: &str, other: &str, notes: &mu
     }
 }
 
-/// A truth value.
+/// Parses a boolean. Reports a finding if the text is invalid.
 pub(super) fn flag_value(text: &str, field: &str, notes: &mut Notes) -> Option<bool> {
     match text {
         "1" | "true" | "True" | "TRUE" => Some(true),

@@ -1,7 +1,8 @@
-//! The form of 2006: `N42InstrumentData/Measurement/DetectorData/DetectorMeasurement/SpectrumMeasurement/Spectrum`.
+//! Parses the 2006 edition:
+//! `N42InstrumentData/Measurement/DetectorData/DetectorMeasurement/SpectrumMeasurement/Spectrum`.
 //!
-//! Devices leave levels out and put times, detector names and sample numbers on different ones. So the tree is walked
-//! with what the levels above have said, and whatever is nearer to the counts wins.
+//! Devices omit levels, and put times, detector names and sample numbers at varying depths. The parser therefore passes
+//! a context down the tree, and the innermost value wins.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -19,14 +20,14 @@ use super::windows::Windows;
 use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, place, values, windows};
 use crate::xml::Element;
 
-/// Elements that hold a count without a spectrum. Their form differs between devices.
+/// Elements that contain a count without a spectrum. Their structure varies between devices.
 pub(super) const GROSS_COUNTS: [&str; 4] = [
     "GrossCountMeasurement",
     "GrossCountData",
     "GrossCounts",
     "CountDoseData",
 ];
-/// Elements in them that hold the number.
+/// Children of `GROSS_COUNTS` elements that contain the count itself.
 const COUNT_VALUES: [&str; 6] = [
     "CountData",
     "GrossCounts",
@@ -35,11 +36,11 @@ const COUNT_VALUES: [&str; 6] = [
     "NeutronCounts",
     "GammaCounts",
 ];
-/// Names of durations; the second of each list is that of 2012.
+/// Element names for real and live time. The second in each list is the 2012 name.
 pub(super) const REAL: [&str; 3] = ["RealTime", "RealTimeDuration", "SampleRealTime"];
 pub(super) const LIVE: [&str; 3] = ["LiveTime", "LiveTimeDuration", "SampleLiveTime"];
 
-/// What the levels above have said.
+/// Values inherited from enclosing elements.
 #[derive(Debug, Clone)]
 struct Context {
     position: usize,
@@ -54,18 +55,18 @@ struct Context {
     description: DetectorDescription,
 }
 
-/// Energy calibrations that spectra share: by id, or because a device writes them into the first sample only.
+/// Calibrations shared between spectra, either by id or because a device writes them only in the first sample.
 #[derive(Default)]
 struct Scales<'e> {
     by_id: BTreeMap<&'e str, Rc<Scale>>,
     of_detector: BTreeMap<String, Rc<Scale>>,
     resolutions: BTreeMap<&'e str, Resolution>,
-    /// Non-linearity by detector; under the empty name, that of all detectors.
+    /// Non-linearity corrections by detector name. The empty name applies to all detectors.
     deviations: BTreeMap<&'e str, Option<Rc<Deviations>>>,
 }
 
 impl<'e> Scales<'e> {
-    /// Takes in the `NonlinearityCorrection`s in an element and its `InstrumentInformation`; they hold until others replace them.
+    /// Collects the `NonlinearityCorrection`s of an element and its `InstrumentInformation`. They apply until replaced.
     fn take_deviations(&mut self, element: &'e Element<'_>, detector: &'e str, notes: &mut Notes) {
         for holder in element.children("InstrumentInformation").chain([element]) {
             for correction in holder.children("NonlinearityCorrection") {
@@ -76,7 +77,7 @@ impl<'e> Scales<'e> {
         }
     }
 
-    /// A scale with the non-linearity of this spectrum, or else of its detector, corrected.
+    /// Applies the spectrum's non-linearity correction to `scale`, falling back to the detector's.
     fn corrected(&self, scale: Rc<Scale>, spectrum: &Element<'_>, detector: &str, notes: &mut Notes) -> Rc<Scale> {
         let mut holders = spectrum.children("Calibration").chain([spectrum]);
         let deviations = match holders.find_map(|holder| holder.child("NonlinearityCorrection")) {
@@ -94,7 +95,7 @@ impl<'e> Scales<'e> {
         }
     }
 
-    /// The resolution calibration of a spectrum: its own, or one that it refers to.
+    /// Returns the spectrum's inline resolution calibration, or else a referenced one.
     fn resolution(&self, spectrum: &Element<'_>, notes: &mut Notes) -> Option<Resolution> {
         let own = spectrum
             .children("Calibration")
@@ -107,7 +108,8 @@ impl<'e> Scales<'e> {
     }
 }
 
-/// Reads records that belong together. `roots` are those of the documents that hold them, with what else there is.
+/// Parses related `records` into `samples`. `roots` are the root elements of the enclosing documents, which may also
+/// contain shared data.
 pub(super) fn read<'e>(
     roots: &[&'e Element<'_>],
     records: &[&'e Element<'_>],
@@ -139,7 +141,7 @@ pub(super) fn read<'e>(
         if !roots.iter().any(|root| std::ptr::eq(*root, *record)) {
             scales.take_deviations(record, "", notes);
         }
-        // Some devices say it once for all measurements.
+        // Some devices describe the instrument once for all measurements.
         let of_record = record.child("InstrumentInformation").into_iter();
         let of_measurements = record
             .children("Measurement")
@@ -172,7 +174,7 @@ pub(super) fn read<'e>(
                 description: DetectorDescription::default(),
             };
             let mut here = context(measurement, &above, notes);
-            // A time said of everything is none of the single intervals.
+            // The start time of a whole measurement is not the start time of each interval.
             here.own_start = false;
             walk(measurement, &here, &mut position, &mut scales, samples, notes)?;
         }
@@ -187,7 +189,7 @@ pub(super) fn read<'e>(
         });
     }
     if instrument.is_none() {
-        // Events have it beside the record.
+        // In event documents, the instrument information is outside the record.
         let outside = everything().find(|element| element.name == "InstrumentInformation");
         instrument = outside.map(read_instrument);
     }
@@ -229,7 +231,7 @@ fn declare_detectors(information: &Element<'_>, samples: &mut Samples<'_>) -> Re
     Ok(())
 }
 
-/// Reads what is below an element, of which `here` is known.
+/// Recursively parses the children of `element`, whose context is `ctx`.
 fn walk<'e>(
     element: &'e Element<'_>,
     here: &Context,
@@ -243,7 +245,7 @@ fn walk<'e>(
         match child.name {
             "Spectrum" => spectrum(child, &context(child, here, notes), scales, samples, notes)?,
             "DetectorData" => {
-                // Each one is an interval of its own, unless sample numbers say otherwise.
+                // Each `DetectorData` is a separate interval, unless sample numbers group them differently.
                 *position += 1;
                 let above = Context {
                     position: *position,
@@ -268,7 +270,7 @@ fn walk<'e>(
     Ok(())
 }
 
-/// What is known inside `element`: its own values before those from above.
+/// Returns the context inside `element`, whose own values override those of `outer`.
 fn context(element: &Element<'_>, above: &Context, notes: &mut Notes) -> Context {
     let mut here = above.clone();
     if let Some(name) = detector_name(element, notes) {
@@ -380,8 +382,9 @@ fn spectrum<'e>(
     samples.add(element, interval, share, description, notes)
 }
 
-/// The energy scale of a spectrum: its own, the one it refers to, the only one there is, or the last of the same detector. Also on
-/// how many scales its channels are given one after the other.
+/// Returns a spectrum's energy scale. Tries its inline calibration, a referenced one, the detector's previous one, and
+/// finally the document's only one. Also returns the number of scales whose channel data is concatenated in the
+/// spectrum.
 fn scale_of<'e>(
     spectrum: &'e Element<'_>,
     detector: &str,
@@ -393,7 +396,7 @@ fn scale_of<'e>(
         let sets = calibration
             .child("Equation")
             .map_or(1, |equation| equation.children("Coefficients").count());
-        // A size that is stated beside several sets of coefficients is that of one of the parts.
+        // With several coefficient sets, `SpectrumSize` is the size of each concatenated part.
         let several = sets > 1 && spectrum.child("SpectrumSize").is_some();
         Some((Rc::new(scale), if several { sets } else { 1 }))
     });
@@ -442,7 +445,8 @@ fn gross_counts(
         .or(here.description.material.map(|_| DetectorKind::Gamma))
         .unwrap_or(DetectorKind::Other);
     let value = count_element(element);
-    // A dose rate without counts is common and says nothing here, and the rate of gamma rays stands beside their spectrum.
+    // Use a bare rate only for neutrons. Dose rates are common but irrelevant here, and a gamma rate duplicates its
+    // spectrum.
     let rate = element
         .text_at(&["CountRate"])
         .filter(|_| kind == DetectorKind::Neutron);
@@ -492,7 +496,7 @@ fn gross_counts(
     samples.add(element, interval, share, None, notes)
 }
 
-/// The element that holds the number: the innermost of the usual names.
+/// Returns the element that contains the count: the innermost one with a known name.
 fn count_element<'e, 'a>(element: &'e Element<'a>) -> Option<&'e Element<'a>> {
     let inner = element
         .children
@@ -503,7 +507,7 @@ fn count_element<'e, 'a>(element: &'e Element<'a>) -> Option<&'e Element<'a>> {
     inner.or(own.then_some(element))
 }
 
-/// The nearest element around the number that has times in it.
+/// Returns the element whose times apply to `value`: the child of `element` that contains it, or else `element`.
 fn holder<'e, 'a>(element: &'e Element<'a>, value: &Element<'a>) -> &'e Element<'a> {
     element
         .children
@@ -567,7 +571,8 @@ fn detector_name<'e>(element: &'e Element<'_>, notes: &mut Notes) -> Option<&'e 
     Some(name)
 }
 
-/// What a detector of this type counts; none if the type is a make, such as `HPGe 50%`.
+/// Returns the kind of radiation in a detector type, or `None` if the type only describes the hardware, such as
+/// `HPGe 50%`.
 fn kind(text: &str) -> Option<DetectorKind> {
     if has(text, "neutron") {
         return Some(DetectorKind::Neutron);
