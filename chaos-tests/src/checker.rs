@@ -13,9 +13,8 @@ use crate::load::Load;
 use crate::oracle::{Oracle, Violation};
 use crate::write::Told;
 
-/// Concurrent retries.
 const CONCURRENT_RETRIES: usize = 32;
-/// Older writes that are retried after each fault.
+/// Number of older writes to retry after each fault.
 const OLD_WRITES: usize = 16;
 
 /// The writing clients, and the oracle that checks their responses.
@@ -26,7 +25,7 @@ pub struct Checker {
 }
 
 impl Checker {
-    /// `within` is the timeout for each request and for the nodes to converge.
+    /// Creates a checker. `timeout` applies to each request and to waiting for the nodes to converge.
     pub fn new(load: Load, within: Duration) -> Self {
         Self {
             load,
@@ -35,7 +34,7 @@ impl Checker {
         }
     }
 
-    /// The clients.
+    /// Returns the load generator.
     pub fn load(&self) -> &Load {
         &self.load
     }
@@ -45,11 +44,11 @@ impl Checker {
         self.oracle.size()
     }
 
-    /// Reads one node's new entries up to `head`, or its whole log if `again`, and compares them with the clients'
-    /// history.
+    /// Reads one node's new entries up to `head`, or its whole log if `reread` is set, and compares them with the
+    /// clients' history.
     ///
     /// # Errors
-    /// If the node that is read does not answer.
+    /// Fails if the chosen node does not respond.
     pub async fn judge(
         &mut self,
         cluster: &Cluster,
@@ -65,11 +64,11 @@ impl Checker {
         Ok(self.oracle.judge(&self.load.account()))
     }
 
-    /// Retries the acknowledged writes since `before`, some older ones, and half of those with an unknown outcome. Returns
-    /// the violations found so far.
+    /// Retries the acknowledged writes from `first_serial` on, half of those with an unknown outcome, and some older
+    /// writes. Returns the violations found so far.
     ///
     /// # Errors
-    /// If the history cannot be written.
+    /// Fails if the history cannot be written.
     pub async fn repeat(&mut self, before: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
         let chosen: Vec<(u64, Told)> = {
             let account = self.load.account();
@@ -94,7 +93,7 @@ impl Checker {
     /// Reads every node's whole log, and retries every acknowledged write.
     ///
     /// # Errors
-    /// If the nodes do not agree in time, one does not answer, or the history cannot be written.
+    /// Fails if the nodes do not agree in time, a node does not respond, or the history cannot be written.
     pub async fn whole(&mut self, cluster: &mut Cluster) -> anyhow::Result<Vec<Violation>> {
         let applied: Vec<(u64, Told)> = self
             .load

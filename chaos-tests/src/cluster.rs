@@ -1,5 +1,5 @@
-//! A cluster of real node processes on loopback, or each in a network namespace of its own. Each has a folder and a disk of
-//! its own, can be killed, can lose its power, and can be started again.
+//! A cluster of real node processes, on loopback or in one network namespace each. Every node has its own directory and
+//! disk, and can be killed, lose power and be restarted.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,41 +26,42 @@ use tonic::{Request, Response, Status};
 use crate::disk::{Loss, PowerDisk};
 use crate::wait::eventually;
 
-/// No call takes longer.
+/// Timeout for every RPC.
 pub const CALL: Duration = Duration::from_secs(5);
 
-/// What a cluster is made of.
+/// The configuration of a test cluster.
 #[derive(Debug, Clone)]
 pub struct Blueprint {
-    /// The program.
+    /// Path to the `portcullis` binary.
     pub program: PathBuf,
-    /// Where everything goes.
+    /// The parent of the nodes' directories.
     pub dir: PathBuf,
-    /// How many nodes, from 1.
+    /// Number of nodes. Their ids start at 1.
     pub nodes: u64,
-    /// The nodes' data is on disks whose power can fail.
+    /// Whether to store the nodes' data on disks that can simulate power loss.
     pub power: bool,
-    /// What is set for each node over the file and over what the launcher chooses.
+    /// `--set` overrides for every node. They take precedence over the generated configuration file.
     pub set: Vec<String>,
-    /// The lanes that the cluster is founded with.
+    /// The lanes created at bootstrap.
     pub lanes: Vec<LaneSpec>,
     /// The port's clock.
     pub clock: PortClock,
-    /// Where each node listens and runs, by id; empty for free ports on loopback, in the namespace of this process.
+    /// Each node's address and network namespace, by id. If empty, nodes use free loopback ports in this process's
+    /// namespace.
     pub seats: BTreeMap<u64, Seat>,
 }
 
-/// A node's place in a network.
+/// A node's address and network namespace.
 #[derive(Debug, Clone)]
 pub struct Seat {
-    /// Where it listens.
+    /// The listen address.
     pub address: SocketAddr,
-    /// The file that holds its network namespace.
+    /// The file to which the network namespace is bound.
     pub namespace: PathBuf,
 }
 
 impl Blueprint {
-    /// Three nodes on ordinary disks on loopback, without lanes, with nothing set, in real time.
+    /// Returns the defaults: three nodes on loopback, ordinary disks, no lanes, no overrides and a real-time clock.
     pub fn new(program: &Path, dir: &Path) -> Self {
         Self {
             program: program.to_owned(),
@@ -75,44 +76,44 @@ impl Blueprint {
     }
 }
 
-/// Node processes and where they are.
+/// A set of node processes.
 pub struct Cluster {
     /// The nodes by id.
     pub nodes: BTreeMap<u64, Node>,
 }
 
-/// One node.
+/// A handle to one node and its process.
 pub struct Node {
-    /// Its id.
+    /// The node id.
     pub id: u64,
-    /// Where it answers.
+    /// The listen address.
     pub address: SocketAddr,
-    /// How clients reach it.
+    /// A client channel to the node.
     pub channel: Channel,
-    /// Where its data is.
+    /// The data directory.
     pub data: PathBuf,
-    /// What the program is told to read.
+    /// The configuration file.
     pub config: PathBuf,
-    /// Where its standard error goes.
+    /// The file that receives the node's stderr.
     pub log: PathBuf,
     program: PathBuf,
     set: Vec<String>,
     namespace: Option<PathBuf>,
     environment: BTreeMap<String, String>,
-    // Before the disk: it is dropped first, and its process is what keeps the disk busy.
+    // Declared before `disk` so that it is dropped first. The disk is busy while the process runs.
     child: Option<Child>,
-    // The process stops when it ends. Not left in `child`, which closes it to wait.
+    // The process exits when its stdin closes. Stored outside `child`, because `Child::wait` would close it.
     stdin: Option<ChildStdin>,
     disk: Option<PowerDisk>,
 }
 
-/// The program, with nothing in its environment that would configure it.
+/// Builds a command for `program`, with all `PORTCULLIS_*` environment variables removed.
 pub fn command(program: &Path) -> Command {
     command_in(None, program)
 }
 
-/// The program in a network namespace, held by a file; `None` for that of this process. The process is the program's own:
-/// `nsenter` becomes it.
+/// Builds a command that runs `program` in the network namespace bound to the file `namespace`, or in the current
+/// namespace for `None`. `nsenter` execs the program, so the child's pid is the program's.
 pub fn command_in(namespace: Option<&Path>, program: &Path) -> Command {
     let mut command = match namespace {
         None => Command::new(program),
@@ -134,10 +135,10 @@ pub fn command_in(namespace: Option<&Path>, program: &Path) -> Command {
 }
 
 impl Cluster {
-    /// Makes folders, configurations and disks of a new cluster. Nothing runs yet.
+    /// Creates the directories, configuration files and disks of a new cluster, without starting it.
     ///
     /// # Errors
-    /// If the file system refuses.
+    /// Fails on a file system error.
     pub fn create(blueprint: &Blueprint) -> anyhow::Result<Self> {
         let id = ClusterId(rand::random());
         let address = |id| blueprint.seats.get(&id).map_or_else(free_port, |seat| Ok(seat.address));
@@ -153,7 +154,7 @@ impl Cluster {
             .collect();
         for (number, address) in &addresses {
             let folder = blueprint.dir.join(format!("node-{number}"));
-            std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
+            std::fs::create_dir_all(&folder).with_context(|| format!("creating {}", folder.display()))?;
             let data = match blueprint.power {
                 true => folder.join("disk").join("data"),
                 false => folder.join("data"),
@@ -164,11 +165,11 @@ impl Cluster {
             config.cluster.peers = peers.clone();
             config.lanes.clone_from(&blueprint.lanes);
             config.clock = blueprint.clock;
-            // A new leader soon enough for many cycles, late enough for a process that waits for its turn.
+            // Elections must be fast enough to allow many cycles, but tolerate CPU scheduling delays.
             config.raft.heartbeat = Duration::from_millis(60);
             config.raft.election_min = Duration::from_millis(250);
             config.raft.election_max = Duration::from_millis(400);
-            // Often, so that faults meet them.
+            // Snapshot often, so that faults overlap with snapshots.
             config.raft.snapshot_every = 500;
             config.liveness.beat = Duration::from_millis(200);
             config.liveness.suspect = Duration::from_millis(800);
@@ -179,10 +180,10 @@ impl Cluster {
         Self::open(blueprint)
     }
 
-    /// Takes a cluster whose folders are there. Nothing runs yet.
+    /// Opens a cluster from existing directories, without starting it.
     ///
     /// # Errors
-    /// If they are not, or a disk cannot be mounted.
+    /// Fails if the directories are missing or a disk cannot be mounted.
     pub fn open(blueprint: &Blueprint) -> anyhow::Result<Self> {
         let mut nodes = BTreeMap::new();
         for id in 1..=blueprint.nodes {
@@ -213,10 +214,10 @@ impl Cluster {
         Ok(Self { nodes })
     }
 
-    /// A new cluster that runs and serves.
+    /// Creates and starts a cluster, and waits until it serves requests.
     ///
     /// # Errors
-    /// If it does not within the time.
+    /// Fails if the cluster is not serving within `timeout`.
     pub async fn start(blueprint: &Blueprint, within: Duration) -> anyhow::Result<Self> {
         let mut cluster = Self::create(blueprint)?;
         for node in cluster.nodes.values_mut() {
@@ -231,30 +232,30 @@ impl Cluster {
         self.nodes.keys().copied().collect()
     }
 
-    /// A node.
+    /// Returns the node with this id.
     ///
     /// # Panics
-    /// If there is none of this id.
+    /// Panics if there is no such node.
     pub fn node(&mut self, id: u64) -> &mut Node {
-        self.nodes.get_mut(&id).expect("a node of the cluster")
+        self.nodes.get_mut(&id).expect("the node exists")
     }
 
-    /// Any node that should be running.
+    /// Returns a random node that should be running.
     ///
     /// # Panics
-    /// If none is.
+    /// Panics if all nodes are stopped.
     pub fn any(&self, rng: &mut impl Rng) -> &Node {
         self.nodes
             .values()
             .filter(|node| node.child.is_some())
             .choose(rng)
-            .expect("a node that runs")
+            .expect("at least one node is running")
     }
 
-    /// The leader, as a majority of the nodes sees it.
+    /// Waits until a majority of the nodes report the same leader, and returns its id.
     ///
     /// # Errors
-    /// If there is none within the time.
+    /// Fails if there is no such leader within `timeout`.
     pub async fn leader(&self, within: Duration) -> anyhow::Result<u64> {
         eventually("there is a leader", within, async || {
             let mut votes: BTreeMap<u64, usize> = BTreeMap::new();
@@ -271,10 +272,10 @@ impl Cluster {
         .await
     }
 
-    /// Waits until all nodes answer linearizable reads with the same size and root of the log, and returns these.
+    /// Waits until linearizable reads on all nodes return the same log size and root, and returns that head.
     ///
     /// # Errors
-    /// If they do not within the time, or one has ended by itself.
+    /// Fails on timeout, or if a node has exited unexpectedly.
     pub async fn agree(&mut self, within: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
         let agreed = eventually("all nodes serve the same log", within, async || {
@@ -297,19 +298,20 @@ impl Cluster {
         agreed
     }
 
-    /// Waits until every node holds what the log had a moment ago, while clients may go on writing, and returns its head of
-    /// then.
+    /// Waits until every node has all previously acknowledged entries, and returns a head that all have reached.
+    /// Clients may continue writing.
     ///
     /// # Errors
-    /// If one does not within the time, or has ended by itself.
+    /// Fails on timeout, or if a node has exited unexpectedly.
     pub async fn caught_up(&mut self, within: Duration) -> anyhow::Result<pb::GetHeadResponse> {
         let nodes = &mut self.nodes;
-        let caught_up = eventually("all nodes hold what was acknowledged", within, async || {
+        let caught_up = eventually("all nodes have every acknowledged entry", within, async || {
             let heads = futures::future::join_all(nodes.values().map(Node::head)).await;
             let heads = heads.into_iter().zip(nodes.values());
             let heads = heads.map(|(head, node)| head.map_err(|why| format!("node {}: {why}", node.id)));
             let heads = heads.collect::<Result<Vec<_>, _>>()?;
-            // Each was complete when it was asked for, so that every node has what the shortest has.
+            // The reads are linearizable, so even the shortest head covers all earlier writes, and every node has
+            // reached it.
             heads
                 .into_iter()
                 .min_by_key(|head| head.size)
@@ -322,10 +324,10 @@ impl Cluster {
         caught_up
     }
 
-    /// Kills these nodes at the same moment, and waits until their processes are gone.
+    /// Kills these nodes simultaneously and waits for their processes to exit.
     ///
     /// # Errors
-    /// If a process cannot be killed, or was gone already.
+    /// Fails if a process cannot be killed or had already exited.
     pub async fn kill(&mut self, ids: &[u64]) -> anyhow::Result<()> {
         for id in ids {
             self.node(*id).must_run()?;
@@ -341,10 +343,10 @@ impl Cluster {
         Ok(())
     }
 
-    /// Kills these nodes, and what their disks had not made durable is lost.
+    /// Kills these nodes and discards their unsynced writes according to `loss`.
     ///
     /// # Errors
-    /// As of [`Cluster::kill`], or if a disk cannot be mounted again.
+    /// Fails if [`Cluster::kill`] fails or a disk cannot be remounted.
     pub async fn lose_power(&mut self, ids: &[u64], loss: Loss, rng: &mut impl Rng) -> anyhow::Result<()> {
         self.kill(ids).await?;
         for id in ids {
@@ -352,13 +354,13 @@ impl Cluster {
             let disk = node
                 .disk
                 .as_mut()
-                .context("this cluster has no disks whose power can fail")?;
+                .context("this cluster has no disks that simulate power loss")?;
             disk.lose_power(loss, rng)?;
         }
         Ok(())
     }
 
-    /// Ends the processes as an operator would, and kills those that do not end.
+    /// Shuts all nodes down gracefully, and kills any that do not exit in time.
     pub async fn stop(&mut self) {
         futures::future::join_all(self.nodes.values_mut().map(Node::stop)).await;
     }
@@ -370,10 +372,10 @@ fn describe(heads: &[pb::GetHeadResponse]) -> String {
 }
 
 impl Node {
-    /// Starts the process. It stops by itself when this one ends, however that happens.
+    /// Starts the node's process. It shuts down when the parent process exits for any reason.
     ///
     /// # Errors
-    /// If it cannot be started.
+    /// Fails if the process cannot be spawned.
     pub fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options().create(true).append(true).open(&self.log)?;
         let mut command = command_in(self.namespace.as_deref(), &self.program);
@@ -388,7 +390,7 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(log)
-            // Ctrl-C in the terminal goes to this process, which then ends the nodes.
+            // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops the nodes.
             .process_group(0)
             .spawn()
             .with_context(|| format!("starting {}", self.program.display()))?;
@@ -397,10 +399,10 @@ impl Node {
         Ok(())
     }
 
-    /// SIGKILL, and waits until the process is gone. Nothing happens if there is none.
+    /// Sends SIGKILL and waits for the process to exit. Does nothing if the node is not running.
     ///
     /// # Errors
-    /// If it cannot be killed.
+    /// Fails if the process cannot be killed.
     pub async fn kill(&mut self) -> anyhow::Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill().await.context("killing a node")?;
@@ -408,7 +410,7 @@ impl Node {
         Ok(())
     }
 
-    /// Ends the process as an operator would, and kills it if it does not end.
+    /// Shuts the node down gracefully, and kills it if it does not exit in time.
     pub async fn stop(&mut self) {
         self.stdin = None;
         if let Some(mut child) = self.child.take()
@@ -418,32 +420,32 @@ impl Node {
         }
     }
 
-    /// From its next start on, this is set over its file, such as `raft.heartbeat_ms=30`.
+    /// Adds a configuration override, such as `raft.heartbeat_ms=30`. Takes effect at the next start.
     pub fn set_option(&mut self, option: &str) {
         self.set.push(option.to_owned());
     }
 
-    /// From its next start on, its data is in another folder.
+    /// Changes the data directory. Takes effect at the next start.
     pub fn set_data(&mut self, data: &Path) {
         self.set_option(&format!("node.data_dir={}", data.display()));
         self.data = data.to_owned();
     }
 
-    /// What its next starts find in their environment, beside what this process has.
+    /// Sets environment variables for future starts, in addition to the inherited variables.
     pub fn set_environment(&mut self, environment: BTreeMap<String, String>) {
         self.environment = environment;
     }
 
-    /// Ends the process as an operator would, and waits until it has ended in good order.
+    /// Requests a graceful shutdown and waits for a clean exit.
     ///
     /// # Errors
-    /// If it does not within the time, or says that something failed.
+    /// Fails on timeout or on an unsuccessful exit status.
     pub async fn stop_in_order(&mut self, within: Duration) -> anyhow::Result<()> {
         self.stdin = None;
         let status = self.ends(within).await?;
         if !status.success() {
             bail!(
-                "node {} did not stop in order ({status}):\n{}",
+                "node {} did not shut down cleanly ({status}):\n{}",
                 self.id,
                 self.last_words()
             );
@@ -451,37 +453,37 @@ impl Node {
         Ok(())
     }
 
-    /// Waits until the process ends by itself.
+    /// Waits for the process to exit.
     ///
     /// # Errors
-    /// If it does not within the time, or none runs.
+    /// Fails on timeout, or if the node is not running.
     pub async fn ends(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
-        let child = self.child.as_mut().context("the node does not run")?;
+        let child = self.child.as_mut().context("the node is not running")?;
         let status = tokio::time::timeout(within, child.wait())
             .await
-            .map_err(|_| anyhow::anyhow!("node {} still runs after {within:?}", self.id))??;
+            .map_err(|_| anyhow::anyhow!("node {} is still running after {within:?}", self.id))??;
         self.child = None;
         Ok(status)
     }
 
-    /// The disk whose power can fail, if it has one.
+    /// Returns the node's fault-injecting disk, if any.
     pub fn disk(&self) -> Option<&PowerDisk> {
         self.disk.as_ref()
     }
 
-    /// The cluster as this node sees it.
+    /// Fetches this node's view of the cluster status.
     ///
     /// # Errors
-    /// If it does not answer.
+    /// Fails if the RPC fails or times out.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, String> {
         let mut client = ClusterServiceClient::new(self.channel.clone());
         call(client.get_status(deadline(pb::GetStatusRequest {}, CALL))).await
     }
 
-    /// The head of its log with everything acknowledged before.
+    /// Fetches the log head with a linearizable read.
     ///
     /// # Errors
-    /// If it does not answer.
+    /// Fails if the RPC fails or times out.
     pub async fn head(&self) -> Result<pb::GetHeadResponse, String> {
         let mut client = LogServiceClient::new(self.channel.clone());
         let request = pb::GetHeadRequest {
@@ -490,19 +492,19 @@ impl Node {
         call(client.get_head(deadline(request, CALL))).await
     }
 
-    /// What it has written to standard error.
+    /// Returns everything the node has written to stderr.
     pub fn said(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// The end of what it said.
+    /// Returns the last lines of the node's stderr.
     pub fn last_words(&self) -> String {
         let text = self.said();
         let lines: Vec<&str> = text.lines().collect();
         lines[lines.len().saturating_sub(8)..].join("\n")
     }
 
-    /// The process, while it runs.
+    /// Returns the process id, if the node is running.
     pub fn pid(&self) -> Option<u32> {
         self.child.as_ref().and_then(Child::id)
     }
@@ -511,7 +513,7 @@ impl Node {
         let Some(child) = &mut self.child else { return Ok(()) };
         if let Some(status) = child.try_wait()? {
             bail!(
-                "node {} ended by itself ({status}); the end of {}:\n{}",
+                "node {} exited unexpectedly ({status}); the end of {}:\n{}",
                 self.id,
                 self.log.display(),
                 self.last_words()
@@ -521,17 +523,17 @@ impl Node {
     }
 }
 
-/// A request with a deadline on the wire.
+/// Wraps `message` in a request with a gRPC timeout.
 pub fn deadline<T>(message: T, limit: Duration) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(limit);
     request
 }
 
-/// The answer to a call, or why there is none.
+/// Awaits an RPC with the default timeout and returns the response message.
 ///
 /// # Errors
-/// The status in words, or that there was no answer in time.
+/// Returns a description of the error status or the timeout.
 pub async fn call<T>(answer: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, String> {
     match tokio::time::timeout(CALL, answer).await {
         Ok(Ok(response)) => Ok(response.into_inner()),

@@ -1,14 +1,14 @@
-//! What befalls a data folder while nobody uses it.
+//! Helpers that corrupt the data directory of a stopped node.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-/// All files below a folder, by name.
+/// Lists all files under `dir` recursively, sorted by path.
 ///
 /// # Errors
-/// If it cannot be read. So it is with the functions below.
+/// Fails on an I/O error.
 pub fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -22,10 +22,10 @@ pub fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Copies a folder with all that is in it.
+/// Copies a directory recursively.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
@@ -39,20 +39,20 @@ pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Where the content of a file ends that was made larger than it is: behind its last byte that is not zero.
+/// Returns the offset just past the last non-zero byte, which is where the content of a preallocated file ends.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn end_of_content(file: &Path) -> io::Result<u64> {
     let bytes = fs::read(file)?;
     let zeros = bytes.iter().rev().take_while(|byte| **byte == 0).count();
     Ok((bytes.len() - zeros) as u64)
 }
 
-/// Turns one bit over.
+/// Flips one bit of the byte at `offset`.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn flip(file: &Path, at: u64) -> io::Result<()> {
     let file = File::options().read(true).write(true).open(file)?;
     let mut byte = [0];
@@ -61,34 +61,34 @@ pub fn flip(file: &Path, at: u64) -> io::Result<()> {
     file.write_all_at(&byte, at)
 }
 
-/// Turns one bit over in the middle of a file's content.
+/// Flips one bit in the middle of a file's content.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn flip_middle(file: &Path) -> io::Result<()> {
     flip(file, end_of_content(file)? / 2)
 }
 
-/// Takes the last bytes of a file's content away, as a write does that was not finished.
+/// Simulates a torn write by removing the last bytes of a file's content.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn tear(path: &Path) -> io::Result<()> {
     let length = fs::metadata(path)?.len();
     let end = end_of_content(path)?;
     let file = File::options().write(true).open(path)?;
     file.set_len(end.saturating_sub(3))?;
-    // A file that was made larger ahead stays so.
+    // Restore the length of a preallocated file.
     match length > end {
         true => file.set_len(length),
         false => Ok(()),
     }
 }
 
-/// Where these bytes stand in the files below a folder.
+/// Returns the file and offset of every occurrence of `bytes` under `dir`.
 ///
 /// # Errors
-/// See [`files`].
+/// Fails on an I/O error.
 pub fn places(folder: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
     let mut found = Vec::new();
     for file in files(folder)? {
@@ -102,11 +102,11 @@ pub fn places(folder: &Path, bytes: &[u8]) -> io::Result<Vec<(PathBuf, u64)>> {
     Ok(found)
 }
 
-/// Begins a record behind the last one of a segment of the Raft log and does not finish it: its head is there, its body is
-/// not. So does a loss of power that keeps the first of two sectors.
+/// Appends a record header without its body to a Raft log segment, as if a power loss had persisted only the first of
+/// two sectors.
 ///
 /// # Errors
-/// See [`files`]; also if the file is no segment or has no room.
+/// Fails on an I/O error, or if the file is not a segment or is full.
 pub fn unfinished_record(segment: &Path) -> io::Result<()> {
     const BODY: u32 = 600;
     let mut bytes = fs::read(segment)?;
@@ -125,11 +125,11 @@ pub fn unfinished_record(segment: &Path) -> io::Result<()> {
     fs::write(segment, bytes)
 }
 
-/// Changes one byte of a record in a segment of the Raft log and makes the checks of the record fit, which no disk does by
-/// itself.
+/// Overwrites one byte of a record in a Raft log segment and updates the record's checksums. This simulates tampering,
+/// not a disk fault.
 ///
 /// # Errors
-/// See [`files`]; also if no record holds this place.
+/// Fails on an I/O error, or if `offset` is not inside a record's body.
 pub fn forge(segment: &Path, place: u64, byte: u8) -> io::Result<()> {
     let mut bytes = fs::read(segment)?;
     let place = usize::try_from(place).map_err(|_| segment::no(segment))?;
@@ -145,7 +145,7 @@ pub fn forge(segment: &Path, place: u64, byte: u8) -> io::Result<()> {
     fs::write(segment, bytes)
 }
 
-/// The layout of `node/consensus/src/raft_log/segment.rs`, written down a second time: who damages a record must know where it is.
+/// Duplicates the layout in `node/consensus/src/raft_log/segment.rs`, in order to locate records.
 mod segment {
     use std::io;
     use std::ops::Range;
@@ -157,7 +157,7 @@ mod segment {
     const NUMBER: Range<usize> = 40..48;
 
     pub(super) fn no(segment: &Path) -> io::Error {
-        invalid(&format!("{} has no such place", segment.display()))
+        invalid(&format!("invalid offset in {}", segment.display()))
     }
 
     fn invalid(why: &str) -> io::Error {
@@ -165,10 +165,10 @@ mod segment {
     }
 
     pub(super) fn offset(start: usize) -> io::Result<u32> {
-        u32::try_from(start).map_err(|_| invalid("a segment is not that long"))
+        u32::try_from(start).map_err(|_| invalid("offset exceeds the maximum segment size"))
     }
 
-    /// Where the records are, each from its head to the end of its body.
+    /// Returns the byte range of each record, including its header.
     pub(super) fn records(bytes: &[u8]) -> io::Result<Vec<Range<usize>>> {
         let mut found = Vec::new();
         let mut start = RECORDS;
@@ -186,7 +186,7 @@ mod segment {
         Ok(found)
     }
 
-    /// Makes the check of a head fit.
+    /// Recomputes the checksum of the record header at `start`.
     pub(super) fn seal(bytes: &mut [u8], start: usize) -> io::Result<()> {
         let check = check(bytes, start)?;
         bytes[start..start + 4].copy_from_slice(&check.to_be_bytes());
@@ -196,20 +196,20 @@ mod segment {
     fn check(bytes: &[u8], start: usize) -> io::Result<u32> {
         let [number, head] = [NUMBER, start + 4..start + HEAD].map(|range| bytes.get(range));
         let (Some(number), Some(head)) = (number, head) else {
-            return Err(invalid("a segment ends inside a head"));
+            return Err(invalid("a segment ends inside a record header"));
         };
         Ok(crc32fast::hash(&[number, &offset(start)?.to_be_bytes(), head].concat()))
     }
 }
 
-/// The file of a folder that was written last.
+/// Returns the most recently modified non-empty file under `dir`.
 ///
 /// # Errors
-/// See [`files`]; also if there is none.
+/// Fails on an I/O error, or if there is no such file.
 pub fn newest(folder: &Path) -> io::Result<PathBuf> {
     let mut best = None;
     for file in files(folder)? {
-        // Made ahead and still empty does not count.
+        // Skip preallocated files that are still empty.
         if end_of_content(&file)? > 0 {
             best = best.max(Some((fs::metadata(&file)?.modified()?, file)));
         }

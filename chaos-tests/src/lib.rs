@@ -1,5 +1,8 @@
-//! Checks of the whole: a cluster of real processes is hurt, and what its clients were told is compared with what it holds.
-//! `README.md` says how to run them and how to read a failure.
+//! End-to-end fault testing. Injects faults into a cluster of real processes and compares the clients' responses with
+//! the nodes' state. `README.md` explains how to run the tests and diagnose a failure.
+//!
+//! Start with `campaign` (repeated crashes) or `nemesis` (process, network, disk and clock faults). `cluster` manages
+//! the nodes, `load` and `port` generate the workload, and `oracle` and `invariants` check the results.
 //!
 //! `tests/repository` checks the dependencies between the packages.
 

@@ -1,4 +1,4 @@
-//! Clients that write while a cluster is hurt, and put down what they are told.
+//! A load generator whose clients write during faults and record each outcome in the write journal.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,16 +12,15 @@ use tonic::transport::Channel;
 use crate::write::{self, Told};
 use crate::write_journal::Account;
 
-/// Clients that run beside each other.
 const CLIENTS: usize = 2;
-/// Writes that a client has under way at the same time while all is well.
+/// Concurrent writes per client while the cluster is healthy.
 const BURST: usize = 6;
-/// Between two bursts: many cycles must not fill the ledger.
+/// Limits the write rate, so that a long campaign does not fill the ledger.
 const PAUSE: Duration = Duration::from_millis(150);
-/// Between two tries while nothing is applied: how finely the end of an outage is seen.
+/// Delay between attempts during an outage. Determines the resolution of measured recovery times.
 const PROBE: Duration = Duration::from_millis(10);
 
-/// The clients. They end when this is dropped.
+/// A set of writing clients, which stop when it is dropped.
 pub struct Load {
     shared: Arc<Shared>,
     _clients: JoinSet<()>,
@@ -34,19 +33,19 @@ struct Shared {
     busy: watch::Sender<usize>,
     /// How many writes were sent.
     sent: watch::Sender<u64>,
-    /// When the write was sent that is the newest of those applied.
+    /// The latest send time of any applied write.
     applied: watch::Sender<Option<Instant>>,
     failed: Mutex<Option<String>>,
     turn: AtomicUsize,
 }
 
 impl Load {
-    /// Clients of these nodes, which wait until they are told to run.
+    /// Spawns the default number of clients, initially paused.
     pub fn new(nodes: Vec<Channel>, account: Account) -> Self {
         Self::of(CLIENTS, nodes, account)
     }
 
-    /// So many clients, beside each other, which wait until they are told to run.
+    /// Spawns `clients` concurrent clients, initially paused.
     pub fn of(clients: usize, nodes: Vec<Channel>, account: Account) -> Self {
         let shared = Arc::new(Shared {
             nodes,
@@ -68,23 +67,23 @@ impl Load {
         }
     }
 
-    /// What the clients were told so far.
+    /// Locks and returns the journal of write outcomes.
     pub fn account(&self) -> MutexGuard<'_, Account> {
         self.shared.account()
     }
 
-    /// Lets the clients write.
+    /// Starts or resumes writing.
     pub fn go(&self) {
         self.shared.runs.send_replace(true);
     }
 
-    /// Stops the clients; returns when every write that was sent has its answer, also if that is "unknown".
+    /// Pauses the clients and waits until every write in flight has an outcome, which may be unknown.
     ///
     /// # Errors
-    /// If a client could not put down what it was told.
+    /// Fails if a client could not write to the journal.
     pub async fn pause(&self) -> anyhow::Result<()> {
         self.shared.runs.send_replace(false);
-        // The sender lives in `shared`.
+        // Cannot fail, because `shared` owns the sender.
         let _ = self.shared.busy.subscribe().wait_for(|busy| *busy == 0).await;
         match self
             .shared
@@ -94,32 +93,32 @@ impl Load {
             .as_ref()
         {
             None => Ok(()),
-            Some(why) => anyhow::bail!("the account of the clients cannot be kept: {why}"),
+            Some(why) => anyhow::bail!("cannot update the write journal: {why}"),
         }
     }
 
-    /// Returns when the next write has just been sent.
+    /// Waits until the next write is sent.
     pub async fn next_send(&self) {
         let mut sent = self.shared.sent.subscribe();
         sent.mark_unchanged();
         let _ = sent.changed().await;
     }
 
-    /// Returns when a write that was sent after this moment is applied.
+    /// Waits until a write sent after `moment` is applied.
     ///
     /// # Errors
-    /// If none is within the time.
+    /// Fails if no such write is applied within `timeout`.
     pub async fn applied_after(&self, moment: Instant, within: Duration) -> anyhow::Result<()> {
         let mut applied = self.shared.applied.subscribe();
         let wait = applied.wait_for(|sent| sent.is_some_and(|sent| sent > moment));
         tokio::time::timeout(within, wait)
             .await
-            .map_err(|_| anyhow::anyhow!("no write is applied within {within:?}: the cluster does not serve again"))?
+            .map_err(|_| anyhow::anyhow!("no write is applied within {within:?}: the cluster has not recovered"))?
             .map_err(anyhow::Error::new)?;
         Ok(())
     }
 
-    /// Sends a write again until it is applied. The last answer if it is not within the time.
+    /// Resends a write until it is applied or `timeout` expires, and returns the last outcome.
     pub async fn again(&self, serial: u64, within: Duration) -> Told {
         let end = Instant::now() + within;
         loop {
@@ -137,7 +136,7 @@ impl Shared {
         self.account.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One node after the other.
+    /// Picks nodes in round-robin order.
     fn node(&self) -> Channel {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
         self.nodes[turn % self.nodes.len()].clone()
@@ -165,7 +164,7 @@ async fn client(shared: Arc<Shared>) {
             return;
         }
         shared.busy.send_modify(|busy| *busy += 1);
-        // A pause that came in between has not seen that this client is busy.
+        // Check again, because a concurrent `pause` may have missed the increment above.
         if *runs.borrow() {
             let node = shared
                 .nodes

@@ -1,4 +1,4 @@
-//! The `portcullis-chaos` program: the long runs of the fault tests, behind named commands.
+//! The `portcullis-chaos` binary, with one subcommand for each long-running fault test.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
@@ -19,13 +19,13 @@ mod sim;
 use nemesis_command::Nemesis;
 use sim::SimArgs;
 
-/// A promise was broken, as with `portcullis`.
+/// Exit code for an invariant violation, the same as in `portcullis`.
 const VERIFICATION_FAILED: u8 = 12;
-/// The time was over before everything was done.
+/// Exit code for reaching the time limit before completion.
 const UNFINISHED: u8 = 1;
 
-/// Hurts a cluster of real node processes and checks that nothing acknowledged is lost or changed. Prints one JSON object a
-/// line: each cycle, and at the end the report. Exits with 12 if a promise was broken, and with 1 if it did not get to the end.
+/// Injects faults into real node processes and checks that no acknowledged write is lost or changed. Prints one JSON
+/// line per cycle, then a report. Exits with 12 if an invariant was violated, and with 1 if the run did not finish.
 #[derive(Debug, Parser)]
 #[command(name = "portcullis-chaos", version)]
 struct Cli {
@@ -35,48 +35,48 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Kill -9 of the leader, a follower, two nodes or all of them, over and over.
+    /// Repeatedly kill -9 the leader, a follower, two nodes or all nodes.
     Kills {
-        /// How many cycles, with those done before when it goes on.
+        /// Total number of cycles, including earlier cycles when resuming.
         #[arg(long, default_value_t = 1000)]
         cycles: u64,
-        /// Go on with the campaign in --dir.
+        /// Resume the campaign in --dir.
         #[arg(long, requires = "dir")]
         resume: bool,
         #[command(flatten)]
         common: Common,
     },
-    /// Power losses of one node, two or all at once: what was not fsynced is gone, or partly there. Needs FUSE and root.
+    /// Simulate power loss on one, two or all nodes, losing some or all unsynced writes. Needs FUSE and root.
     Power {
-        /// How many losses.
+        /// Number of power losses.
         #[arg(long, default_value_t = 200)]
         losses: u64,
         #[command(flatten)]
         common: Common,
     },
-    /// The whole cluster in one deterministic process for each seed, with simulated network, disks and clocks, and faults
-    /// drawn from the seed.
+    /// Simulate a cluster with its network, disks and clocks, in one deterministic process per seed. The seed
+    /// determines the faults.
     Sim(SimArgs),
-    /// Everything at once: each node in a network namespace of its own, under load, hurt by faults of processes, network,
-    /// disks and clocks, one by one and in pairs; each proven done and proven undone. Needs root, FUSE and nftables.
+    /// Inject process, network, disk and clock faults under load, singly and in pairs, and verify each injection and
+    /// reversal. Each node has its own network namespace. Needs root, FUSE and nftables.
     Nemesis(Nemesis),
 }
 
 #[derive(Debug, Args)]
 struct Common {
-    /// What victims and moments are drawn from.
+    /// Seed for choosing victims and timing.
     #[arg(long, default_value_t = 7)]
     seed: u64,
-    /// Where everything goes; by default a new folder, which is removed once all cycles were done without a broken promise.
+    /// Working directory. Defaults to a temporary directory, which is removed if all cycles pass.
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// Stop after so many minutes, also before all cycles are done.
+    /// Stop after this many minutes, even if cycles remain.
     #[arg(long, default_value_t = 60)]
     minutes: u64,
-    /// Longest time until the cluster serves again, seconds.
+    /// Time allowed for the cluster to recover, in seconds.
     #[arg(long, default_value_t = 20)]
     within: u64,
-    /// The portcullis program; by default the one of the same build, built if need be.
+    /// Path to the portcullis binary. Defaults to the binary of the same build, which is built if necessary.
     #[arg(long)]
     program: Option<PathBuf>,
 }
@@ -110,7 +110,7 @@ async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyh
     if harm == Harm::PowerLoss
         && let Some(why) = disk::unusable()
     {
-        bail!("power cannot be made to fail here: {why}");
+        bail!("cannot simulate power loss on this machine: {why}");
     }
     let asked_to_stop = portcullis_client::signal::asked_to_stop();
     let program = match common.program {
@@ -124,7 +124,7 @@ async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyh
             (temporary.path().to_owned(), Some(temporary))
         }
     };
-    std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
+    std::fs::create_dir_all(&dir).with_context(|| format!("creating {}", dir.display()))?;
     let dir = dir.canonicalize()?;
     let plan = Plan {
         harm,
@@ -149,7 +149,7 @@ async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyh
     bar.finish_and_clear();
     let kept = |temporary: Option<tempfile::TempDir>| {
         let dir = temporary.map_or(dir.clone(), tempfile::TempDir::keep);
-        eprintln!("logs, data and the clients' account are in {}", dir.display());
+        eprintln!("logs, data and the write journal are in {}", dir.display());
         dir
     };
     let report = match ended {
@@ -169,10 +169,10 @@ async fn campaign(harm: Harm, cycles: u64, resume: bool, common: Common) -> anyh
     }
     let (done, dir) = (report.cycles, dir.display());
     let go_on = match harm {
-        Harm::Kill => format!("; go on with --resume --dir {dir}"),
+        Harm::Kill => format!("; continue with --resume --dir {dir}"),
         Harm::PowerLoss => String::new(),
     };
-    eprintln!("the time was over after {done} of {cycles} cycles, none of which broke a promise{go_on}");
+    eprintln!("time limit reached after {done} of {cycles} cycles, with no invariant violations{go_on}");
     Ok(UNFINISHED)
 }
 
@@ -189,11 +189,11 @@ fn progress(cycles: u64) -> ProgressBar {
 fn show(bar: &ProgressBar, cycle: &Cycle) {
     bar.set_position(cycle.cycle);
     bar.set_message(format!(
-        "{}: served again after {} ms, {} entries",
+        "{}: recovered after {} ms, {} entries",
         cycle.harm, cycle.serving_ms, cycle.entries
     ));
     let line = serde_json::to_string(cycle).unwrap_or_default();
-    // Whoever reads the lines may have gone; the cycles are in cycles.jsonl as well.
+    // Ignore a closed stdout, because the cycles are also saved in cycles.jsonl.
     let _ = bar.suspend(|| writeln!(std::io::stdout(), "{line}"));
 }
 

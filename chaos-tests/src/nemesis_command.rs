@@ -1,4 +1,4 @@
-//! The `nemesis` command. It prepares a sandbox and runs itself again inside.
+//! The `nemesis` command. It prepares a sandbox and re-executes itself inside.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -21,37 +21,37 @@ const INTERRUPTED: u8 = 130;
 
 #[derive(Debug, Args)]
 pub(crate) struct Nemesis {
-    /// What faults, victims and moments are drawn from.
+    /// Seed for choosing faults, victims and timing.
     #[arg(long, default_value_t = 7)]
     seed: u64,
-    /// No fault begins after so many minutes.
+    /// Start no new faults after this many minutes.
     #[arg(long, default_value_t = 5)]
     minutes: u64,
-    /// Stop after so many steps, also before the time is over.
+    /// Stop after this many steps, even if time remains.
     #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
     steps: u64,
-    /// Only these, separated by commas; by default all that can be done here.
+    /// Comma-separated faults to inject. Defaults to all that this machine supports.
     #[arg(long, value_delimiter = ',', value_parser = Fault::of_name)]
     faults: Vec<Fault>,
-    /// Print what faults there are, and end.
+    /// List the faults and exit.
     #[arg(long)]
     list: bool,
-    /// How many nodes, 3 to 9.
+    /// Number of nodes, 3 to 9.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     nodes: u64,
-    /// Kills of the leader that are timed at the end, on this cluster and on etcd beside it.
+    /// Number of leader kills in the final failover comparison with etcd.
     #[arg(long, default_value_t = 10)]
     control_kills: u32,
-    /// Longest time until the cluster serves again, seconds.
+    /// Time allowed for the cluster to recover, in seconds.
     #[arg(long, default_value_t = 30)]
     within: u64,
-    /// Where everything goes; by default a new folder, which is removed if no promise was broken.
+    /// Working directory. Defaults to a temporary directory, which is removed unless the run fails.
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// The portcullis program; by default the one of the same build, built if need be.
+    /// Path to the portcullis binary. Defaults to the binary of the same build, which is built if necessary.
     #[arg(long)]
     program: Option<PathBuf>,
-    /// For the process in the sandbox.
+    /// Internal: marks the process that runs inside the sandbox.
     #[arg(long, hide = true, requires = "dir", requires = "program")]
     inside: bool,
 }
@@ -65,7 +65,7 @@ pub(crate) async fn run(nemesis: Nemesis) -> anyhow::Result<u8> {
     }
 }
 
-/// Prints the faults, with those that cannot be done here.
+/// Lists all faults, marking those that this machine does not support.
 fn list() -> anyhow::Result<u8> {
     let mut out = std::io::stdout().lock();
     for fault in fault::ALL {
@@ -94,9 +94,9 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
     };
     let dir = match (&temporary, nemesis.dir) {
         (Some(temporary), _) => temporary.path().to_owned(),
-        (None, dir) => dir.context("--dir is given")?,
+        (None, dir) => dir.context("--dir is missing")?,
     };
-    std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
+    std::fs::create_dir_all(&dir).with_context(|| format!("creating {}", dir.display()))?;
     let dir = dir.canonicalize()?;
     let mut arguments: Vec<OsString> = ["nemesis", "--inside", "--dir"].map(Into::into).into();
     arguments.extend([dir.clone().into(), "--program".into(), program.into()]);
@@ -120,12 +120,12 @@ async fn enter(nemesis: Nemesis) -> anyhow::Result<u8> {
             Some(temporary) => sandbox::keep(temporary)?,
             None => dir,
         };
-        eprintln!("logs and the clients' account are in {}", dir.display());
+        eprintln!("logs and the write journal are in {}", dir.display());
     }
     code
 }
 
-/// The run itself, in its sandbox.
+/// Executes the run inside the sandbox.
 async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
     let stop = sandbox::inside()?;
     let (Some(dir), Some(program)) = (nemesis.dir, nemesis.program) else {
@@ -168,7 +168,7 @@ async fn run_inside(nemesis: Nemesis) -> anyhow::Result<u8> {
         (false, _) => VERIFICATION_FAILED,
         (true, true) => 0,
         (true, false) => {
-            eprintln!("this run shows nothing: not every fault is proven done and undone");
+            eprintln!("inconclusive run: not every fault injection and reversal was confirmed");
             1
         }
     })

@@ -1,6 +1,6 @@
-//! The judge: reads the log as an outsider and compares it with what clients were told.
+//! A test oracle that reads the log through the public API and compares it with the responses that clients received.
 //!
-//! It hashes every leaf itself, so that a root of a node vouches for all content that it has read so far.
+//! The oracle hashes every leaf itself, so a matching root from a node verifies all entries read so far.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,10 +18,9 @@ use crate::cluster::{CALL, call, deadline};
 use crate::write::{SOURCE, Told, equipment};
 use crate::write_journal::Account;
 
-/// Entries that are asked for at the same time.
 const AT_ONCE: usize = 32;
 
-/// What the log says about one of our writes.
+/// A load generator write, as recorded in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct LoggedWrite {
     entry: u64,
@@ -30,45 +29,45 @@ struct LoggedWrite {
     equipment: String,
 }
 
-/// A broken promise.
+/// An invariant violation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Violation {
     /// A write was acknowledged and is not in the log.
     Lost {
-        /// Its number.
+        /// The write's serial number.
         serial: u64,
     },
-    /// What the log, or a repeated request, says is not what was acknowledged.
+    /// The log entry or a retry's response differs from the acknowledged response.
     Changed {
-        /// Its number.
+        /// The write's serial number.
         serial: u64,
-        /// What was acknowledged.
+        /// The acknowledged result.
         told: String,
-        /// What there is now.
+        /// The current result.
         found: String,
     },
     /// A write took effect twice.
     Twice {
-        /// Its number.
+        /// The write's serial number.
         serial: u64,
-        /// Where, in the log.
+        /// The two log entries.
         entries: [u64; 2],
     },
-    /// The log has a write that was refused, or that nobody sent.
+    /// The log contains a write that was refused or never sent.
     Phantom {
-        /// Its number.
+        /// The write's serial number.
         serial: u64,
-        /// Where, in the log.
+        /// The log entry.
         entry: u64,
     },
-    /// Raw readings that the log names are not kept as they should be.
+    /// Raw readings that the log references are missing or under-replicated.
     Readings {
-        /// Which, and where they are.
+        /// A description of the readings and their replicas.
         what: String,
     },
-    /// An entry, or the root over all entries, is not what it was, or not what its hash says.
+    /// An entry or the log root has changed, or does not match its hash.
     LogChanged {
-        /// What was compared, and what was found.
+        /// A description of the mismatch.
         what: String,
     },
 }
@@ -80,7 +79,7 @@ impl fmt::Display for Violation {
             Self::Changed { serial, told, found } => {
                 write!(
                     f,
-                    "write {serial} has changed: acknowledged was {told}, now it is {found}"
+                    "write {serial} has changed: it was acknowledged as {told}, now it is {found}"
                 )
             }
             Self::Twice {
@@ -96,7 +95,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// What has been read of the log.
+/// Tracks the log entries read so far and the violations found in them.
 #[derive(Debug, Default)]
 pub struct Oracle {
     frontier: Frontier,
@@ -106,15 +105,15 @@ pub struct Oracle {
 }
 
 impl Oracle {
-    /// How many entries were read.
+    /// Returns the number of entries read.
     pub fn size(&self) -> u64 {
         self.frontier.size()
     }
 
-    /// Reads on, up to this head, at one node, and compares the head's root with the own one.
+    /// Reads new entries from `node` up to `head`, and compares the head's root with the locally computed root.
     ///
     /// # Errors
-    /// If the node does not answer; broken promises are no errors but found by [`Oracle::judge`].
+    /// Fails if the node does not respond. Invariant violations are returned by [`Oracle::check`] instead.
     pub async fn follow(&mut self, node: &Channel, head: &pb::GetHeadResponse) -> anyhow::Result<()> {
         if head.size < self.size() {
             self.found.push(Violation::LogChanged {
@@ -129,7 +128,7 @@ impl Oracle {
         if self.frontier.root().0.as_slice() != head.root {
             self.found.push(Violation::LogChanged {
                 what: format!(
-                    "the leaves of its {} entries give root {}, the nodes say {}",
+                    "the leaves of its {} entries give root {}, the nodes report {}",
                     head.size,
                     hex::encode(self.frontier.root().0),
                     hex::encode(&head.root)
@@ -139,10 +138,10 @@ impl Oracle {
         Ok(())
     }
 
-    /// Reads everything again at one node, and compares it with what was read before.
+    /// Rereads all entries from `node` and compares them with those read before.
     ///
     /// # Errors
-    /// If the node does not answer.
+    /// Fails if the node does not respond.
     pub async fn read_again(&mut self, node: &Channel) -> anyhow::Result<()> {
         let mut entries = entries(node, 0, self.size());
         while let Some(entry) = entries.next().await {
@@ -150,14 +149,14 @@ impl Oracle {
             let before = usize::try_from(entry.entry).ok().and_then(|at| self.hashes.get(at));
             if before != Some(&leaf_hash(&entry.leaf)) {
                 self.found.push(Violation::LogChanged {
-                    what: format!("entry {} has another leaf than when it was read first", entry.entry),
+                    what: format!("entry {} differs from when it was first read", entry.entry),
                 });
             }
         }
         Ok(())
     }
 
-    /// A repeated request was answered: an acknowledged one must get the same bytes.
+    /// Records a violation unless the retry of an acknowledged write returned an identical response.
     pub fn repeated(&mut self, serial: u64, before: &Told, now: &Told) {
         let Told::Applied(told) = before else { return };
         let found = match now {
@@ -173,12 +172,12 @@ impl Oracle {
         });
     }
 
-    /// The broken promises met while reading and repeating, without looking at the account.
+    /// Returns the violations found while reading and retrying, without consulting the write journal.
     pub fn met(&self) -> &[Violation] {
         &self.found
     }
 
-    /// All broken promises: those met while reading, and those of the account as it is now.
+    /// Compares the log with the write journal and returns all violations, including those found earlier.
     pub fn judge(&self, account: &Account) -> Vec<Violation> {
         let mut found = self.found.clone();
         for (serial, told) in account.told() {
@@ -208,7 +207,7 @@ impl Oracle {
         self.hashes.push(hash);
         let Some(event) = &entry.event else {
             self.found.push(Violation::LogChanged {
-                what: format!("entry {} says nothing", entry.entry),
+                what: format!("entry {} has no event", entry.entry),
             });
             return;
         };
@@ -224,7 +223,7 @@ impl Oracle {
     }
 }
 
-/// One of our announcements, if this is one.
+/// Returns the serial number and details of an event, if the load generator wrote it.
 fn ours(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
     let Actor::External(context) = event.actor.as_ref()?.actor.as_ref()? else {
         return None;
@@ -238,7 +237,7 @@ fn ours(event: &pb::Event) -> Option<(u64, LoggedWrite)> {
         inspection: event.inspections.first().copied().unwrap_or_default(),
         equipment: event.equipment_id.clone(),
     };
-    // A request id that is no number is none that was ever sent.
+    // A non-numeric request id was never sent, so map it to a serial that is reported as a phantom.
     Some((context.request_id.parse().unwrap_or(u64::MAX), seen))
 }
 
@@ -249,7 +248,7 @@ fn compare(serial: u64, answer: &[u8], seen: &LoggedWrite) -> Option<Violation> 
         found: format!("{seen:?}"),
     };
     let Ok(answer) = pb::AnnounceResponse::decode(answer) else {
-        return Some(changed(format!("bytes that are no answer: {}", hex::encode(answer))));
+        return Some(changed(format!("an undecodable response: {}", hex::encode(answer))));
     };
     let applied = answer.applied.as_ref();
     let told = LoggedWrite {
@@ -272,7 +271,7 @@ fn entries(
             .map(move |entry| {
                 let mut log = log.clone();
                 async move {
-                    // A node that lacks a bundle fetches it first, which may take a second try.
+                    // Retry, because the node may first have to download a missing bundle.
                     crate::wait::eventually(&format!("entry {entry} is read"), CALL, async || {
                         call(log.get_entry(deadline(pb::GetEntryRequest { entry }, CALL))).await
                     })
@@ -367,7 +366,7 @@ mod tests {
                 serial: 0,
                 entries: [0, 1]
             }],
-            "unknown may be there, but not twice"
+            "a write with an unknown outcome may be logged at most once"
         );
         assert_eq!(
             judge(&[(0, 0)], &[refused]),

@@ -1,4 +1,4 @@
-//! Lanes that measure while nodes are killed, and whether the readings of every conclusion are still there in the end.
+//! Runs scanning lanes during a crash campaign, and checks at the end that the readings of every conclusion survived.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,22 +12,24 @@ use crate::invariants::{Evidence, Violation, readings_kept};
 use crate::port::{Misbehaviour, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
-/// Port seconds in a real one: a pass takes less than a second then, so that many end while somebody is hurt.
+/// Seconds on the port's clock per real second. A pass then takes less than a second, so many passes finish during a
+/// fault.
 const SPEED: f64 = 120.0;
-/// When the port's day begins, milliseconds since 1970: 2026-01-05T06:00:00Z.
+/// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
 const MORNING: Timestamp = Timestamp(1_767_592_800_000);
 
-/// A small and honest port beside the clients that write for the account.
+/// A small port with well-behaved clients, which runs alongside the load generator.
 pub struct Passes {
     port: Port,
     nodes: Nodes,
 }
 
 impl Passes {
-    /// The port of a seed, and the cluster that it needs. A later port of the same cluster is another one with the same lanes.
+    /// Creates the port for a seed, and returns `blueprint` with the port's lanes and clock. A resumed campaign gets a
+    /// new port with the same lanes.
     ///
     /// # Errors
-    /// If it cannot be made.
+    /// Fails if the port cannot be created.
     pub fn new(seed: u64, blueprint: &Blueprint) -> anyhow::Result<(Self, Blueprint)> {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let epoch_ms = u64::try_from(since.as_millis()).unwrap_or_default();
@@ -44,7 +46,7 @@ impl Passes {
             first_request: epoch_ms,
             ..PortOptions::default()
         };
-        let port = Port::new(options, nodes.clone()).context("making the port")?;
+        let port = Port::new(options, nodes.clone()).context("creating the port")?;
         port.operators(false);
         let blueprint = Blueprint {
             lanes: port.lanes(),
@@ -58,7 +60,7 @@ impl Passes {
         Ok((Self { port, nodes }, blueprint))
     }
 
-    /// Everybody begins.
+    /// Connects to the cluster and starts all clients.
     pub fn start(&mut self, cluster: &Cluster) {
         for node in cluster.nodes.values() {
             self.nodes.add(node.id, node.channel.clone());
@@ -66,10 +68,11 @@ impl Passes {
         self.port.start();
     }
 
-    /// Lets what is open come to its end, and returns how many readings the whole log names and what is wrong with them.
+    /// Waits for the open inspections to conclude. Returns the number of stored readings that the log references, and
+    /// any retention violations.
     ///
     /// # Errors
-    /// If the port does not come to its end in time, or a node does not answer.
+    /// Fails if the inspections do not conclude in time or a node does not respond.
     pub async fn judge(self, within: Duration, dir: &Path) -> anyhow::Result<(usize, Vec<Violation>)> {
         self.port.calm();
         let settled = async || match self.port.is_settled() {

@@ -1,4 +1,5 @@
-//! The program `portcullis` with the mistake that `PLANTED` names, for drills to find. The nodes of its demo have it, too.
+//! Runs `portcullis` with the mutant (deliberate bug) named by the `PLANTED` environment variable, to test that drills
+//! detect it. The nodes of its demo inherit the mutant.
 
 use std::process::ExitCode;
 

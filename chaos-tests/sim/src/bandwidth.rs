@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// The sending and the receiving machine.
+/// Host names of the sender and the receiver.
 pub(crate) type Route = (String, String);
 
-/// All connections on a route share its limit.
+/// Bandwidth limits by route. All connections on a route share its limit.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Bandwidth(Arc<Mutex<BTreeMap<Route, Limit>>>);
 
 #[derive(Debug)]
 struct Limit {
     bytes_per_second: u64,
-    /// Since the start of the simulation, because a machine's own clock restarts with it.
+    /// Measured from the start of the simulation, because a machine's own clock resets on restart.
     busy_until: Duration,
     bytes: u64,
 }
@@ -33,7 +33,7 @@ impl Bandwidth {
         self.limits().insert(route, limit);
     }
 
-    /// Removes a limit, and returns the bytes that it has slowed down.
+    /// Removes a limit and returns the number of bytes it throttled.
     pub(crate) fn lift(&self, route: &Route) -> u64 {
         self.limits().remove(route).map_or(0, |limit| limit.bytes)
     }

@@ -1,4 +1,4 @@
-//! The operator's desk: a host of the network from which futures are run that ask nodes something.
+//! Runs futures on a simulated host, so that the synchronous driver can send RPCs to nodes.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,21 +7,21 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::Notify;
 
-/// The name of the host.
+/// The host from which operator requests are sent.
 pub(crate) const DESK: &str = "desk";
 
-/// Something that the desk does, with its result once it is there.
+/// A handle to the result of a spawned future.
 #[derive(Debug)]
 pub(crate) struct Asked<T>(Arc<Mutex<Option<T>>>);
 
 impl<T> Asked<T> {
-    /// The result, once.
+    /// Returns the result, or `None` if it is not ready or was already taken.
     pub(crate) fn take(&self) -> Option<T> {
         lock(&self.0).take()
     }
 }
 
-/// Runs futures on the desk's host. Clones are the same desk.
+/// Spawns futures on a simulated host. Clones share one queue.
 #[derive(Clone, Default)]
 pub(crate) struct Control {
     queue: Arc<Mutex<VecDeque<BoxFuture<'static, ()>>>>,
@@ -29,7 +29,7 @@ pub(crate) struct Control {
 }
 
 impl Control {
-    /// Has something done on the desk.
+    /// Queues `work` to run on the host.
     pub(crate) fn ask<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Asked<T> {
         let result = Arc::new(Mutex::new(None));
         let to = Arc::clone(&result);
@@ -42,7 +42,7 @@ impl Control {
         Asked(result)
     }
 
-    /// What the desk's host runs.
+    /// The host's main loop, which spawns the queued futures.
     pub(crate) async fn run(self) {
         loop {
             while let Some(work) = lock(&self.queue).pop_front() {

@@ -1,4 +1,5 @@
-//! What must hold at every moment, also in the middle of a fault: looked at from outside, over all nodes at once.
+//! Invariants that must hold at all times, even during a fault. They are checked by sampling the status of all nodes at
+//! once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,39 +10,40 @@ use portcullis_domain::id::Digest;
 
 use crate::world::World;
 
-/// A node that is away for so long while a leader with a majority goes on is declared down: what `plan` sets, and some more.
+/// A stable leader with a quorum must declare an offline node down within this time: the timeout set in `plan`, plus a
+/// margin.
 const DECLARED_WITHIN: Duration = Duration::from_secs(4);
-/// A node that cannot serve stops saying that it is ready within `liveness.down_ms`, 2.5 s in `plan`, and one heartbeat and look.
+/// A node that cannot serve must stop reporting ready within `liveness.down_ms` (2.5 s in `plan`), plus one heartbeat
+/// and one polling interval.
 const NOT_READY_WITHIN: Duration = Duration::from_secs(3);
 
-/// What has been seen so far.
+/// Checks each sample against the state accumulated from earlier samples.
 #[derive(Debug, Default)]
 pub(crate) struct Invariants {
-    /// Root of the decision log by its size, and who had it first.
+    /// For each decision log size, its root and the first node seen with it.
     roots: BTreeMap<u64, (Digest, u64)>,
-    /// What each process of a node showed last.
+    /// The previous sample of each node.
     last: BTreeMap<u64, NodeProgress>,
     heads: Vec<Head>,
-    /// When a node was first seen to have so many entries.
+    /// When each log size was first observed on any node.
     applied: BTreeMap<u64, Duration>,
-    /// Since when each node that is away is.
+    /// When each offline node stopped serving.
     away: BTreeMap<u64, Duration>,
-    /// Since when each node has had no running majority around it.
+    /// For each node without a quorum of running voters, when it lost the quorum.
     outnumbered: BTreeMap<u64, Duration>,
-    /// The leader and its term, and since when nothing but the end of processes disturbs it.
+    /// The leader, its term, and the time since which it has had a quorum and only process faults have been active.
     steady: Option<(u64, u64, Duration)>,
     found: Vec<Violation>,
     looks: u64,
 }
 
-/// What all looks showed.
+/// The results of all samples.
 #[derive(Debug)]
 pub(crate) struct Looked {
-    /// What did not hold.
     pub(crate) found: Vec<Violation>,
-    /// Every head that a node had.
+    /// Every log head observed on any node.
     pub(crate) heads: Vec<Head>,
-    /// When a node was first seen to have so many entries.
+    /// When each log size was first observed on any node.
     pub(crate) applied: BTreeMap<u64, Duration>,
 }
 
@@ -55,7 +57,7 @@ struct NodeProgress {
 }
 
 impl Invariants {
-    /// Looks at all nodes. `undisturbed` says that no fault is under way but the end of processes.
+    /// Samples and checks all nodes. `only_process_faults` is true if no fault of another family is active.
     pub(crate) fn look(&mut self, world: &World, undisturbed: bool) {
         self.looks += 1;
         let statuses = world.statuses();
@@ -70,7 +72,8 @@ impl Invariants {
         self.readiness(world, &statuses);
     }
 
-    /// P18. A node cannot serve while it lacks an entry that another node has applied, or while most voters do not run.
+    /// P18: a node must stop reporting ready if it lacks an entry that another node has applied, or if no quorum of
+    /// voters is running.
     fn readiness(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
         let now = world.now();
         self.outnumbered.retain(|id, _| statuses.contains_key(id));
@@ -89,7 +92,7 @@ impl Invariants {
                 .range(status.log_size + 1..)
                 .next()
                 .map(|(_, at)| (*at, "has been behind"));
-            let alone = self.outnumbered.get(id).map(|at| (*at, "has had no majority"));
+            let alone = self.outnumbered.get(id).map(|at| (*at, "has had no quorum"));
             let late = behind
                 .into_iter()
                 .chain(alone)
@@ -98,18 +101,16 @@ impl Invariants {
                 self.add(
                     "P18",
                     now,
-                    format!("node {id} {why} for {NOT_READY_WITHIN:?} and says that it is ready"),
+                    format!("node {id} {why} for {NOT_READY_WITHIN:?} but reports ready"),
                 );
             }
         }
     }
 
-    /// How often it was looked.
     pub(crate) fn looks(&self) -> u64 {
         self.looks
     }
 
-    /// What all looks showed.
     pub(crate) fn looked(self) -> Looked {
         Looked {
             found: self.found,
@@ -118,7 +119,7 @@ impl Invariants {
         }
     }
 
-    /// Nothing is found so far.
+    /// Returns `true` if no violation has been found so far.
     pub(crate) fn hold(&self) -> bool {
         self.found.is_empty()
     }
@@ -130,8 +131,8 @@ impl Invariants {
         });
     }
 
-    /// What a node has purged it had in a snapshot, what it has applied was committed. Source: Ongaro, "Consensus: Bridging Theory and Practice",
-    /// 2014, figure 3.2.
+    /// Checks that purged entries are covered by a snapshot, and applied entries by the log or a snapshot. Source:
+    /// Ongaro, "Consensus: Bridging Theory and Practice", 2014, figure 3.2.
     fn order(&mut self, id: u64, status: &Status, now: Duration) {
         let Status {
             purged,
@@ -147,7 +148,7 @@ impl Invariants {
                 format!("node {id} purged {purged:?}, its snapshot reaches {snapshot:?}"),
             );
         }
-        // A snapshot that is being installed may be ahead of what is applied, and of the log.
+        // A snapshot that is being installed may be ahead of both the applied index and the log.
         if applied > last_index && applied > snapshot {
             self.add(
                 "raft",
@@ -157,7 +158,7 @@ impl Invariants {
         }
     }
 
-    /// Terms, commits and the log never go back while a process lives.
+    /// Checks that the term, commit index, applied index and log size never decrease within one incarnation.
     fn monotonic(&mut self, id: u64, life: u64, status: &Status, now: Duration) {
         let seen = NodeProgress {
             life,
@@ -187,7 +188,7 @@ impl Invariants {
         self.last.insert(id, seen);
     }
 
-    /// Whoever has so many entries has these entries.
+    /// Checks that logs of the same size have the same root.
     fn same(&mut self, id: u64, status: &Status, now: Duration) {
         match self.roots.get(&status.log_size) {
             None => {
@@ -215,7 +216,8 @@ impl Invariants {
         }
     }
 
-    /// What is committed is on a majority of the voters. Those that are away may have it, and those whose disk was taken had it.
+    /// Checks that committed entries are on a quorum of voters. Voters that are offline or lost their data are assumed
+    /// to have stored them.
     fn quorum(&mut self, world: &World, statuses: &BTreeMap<u64, Status>) {
         let now = world.now();
         let Some(newest) = statuses.values().max_by_key(|status| status.committed) else {
@@ -230,14 +232,14 @@ impl Invariants {
         let lacking: Vec<&u64> = voters.iter().filter(lacks).collect();
         if !voters.is_empty() && lacking.len() * 2 >= voters.len() && newest.committed.is_some() {
             let what = format!(
-                "entry {:?} is committed, and of the voters {voters:?} {lacking:?} lack it",
+                "entry {:?} is committed, but missing on {lacking:?} (voters: {voters:?})",
                 newest.committed
             );
             self.add("raft", now, what);
         }
     }
 
-    /// A node that is away is not counted on for ever: its lanes and shards have to move.
+    /// Checks that an offline node is declared down in time, so that its lanes and shards can move.
     fn declared(&mut self, world: &World, statuses: &BTreeMap<u64, Status>, undisturbed: bool) {
         let now = world.now();
         let members = world.members();
@@ -267,7 +269,7 @@ impl Invariants {
             self.add(
                 "P10",
                 now,
-                format!("node {id} is away for {DECLARED_WITHIN:?}, and the cluster still counts on it"),
+                format!("node {id} has been offline for {DECLARED_WITHIN:?}, but is still marked up"),
             );
         }
     }

@@ -1,4 +1,4 @@
-//! The machine under a simulated node: its disk, its store, its clock, and what became of its process.
+//! The machine that hosts a simulated node: its disk, index store, clock and process state.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,31 +17,30 @@ use tokio_util::sync::CancellationToken;
 
 use crate::network::{self, Meters};
 
-/// What all clocks show when the simulation begins, milliseconds since 1970: 2026-03-01T12:00:00Z.
+/// Wall-clock time at the start of the simulation, in milliseconds since 1970: 2026-03-01T12:00:00Z.
 pub(crate) const EPOCH_MS: u64 = 1_772_366_400_000;
-/// Where nodes listen.
+/// The port on which every node listens.
 pub(crate) const PORT: u16 = 7401;
 
-/// Simulated time since the beginning, for the host that runs.
+/// Returns the time since the start of the simulation, as seen by the current host.
 pub(crate) fn elapsed() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }
 
-/// How the process of a node ended by itself.
+/// Why a node's process exited, if it was not killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ended {
-    /// It was asked to stop, and did.
+    /// The process shut down on request.
     Asked,
-    /// It could not start, or not go on; why.
+    /// The process failed with this error, during or after startup.
     Failed(String),
 }
 
-/// A machine. Clones are the same machine.
+/// A shared handle to a simulated machine.
 #[derive(Clone)]
 pub(crate) struct Machine {
-    /// Its disk.
     pub(crate) disk: ModelDisk,
-    /// Its store of indexes.
+    /// The index store.
     pub(crate) store: ModelStore,
     inner: Arc<Inner>,
 }
@@ -51,7 +50,7 @@ struct Inner {
     config: Mutex<NodeConfig>,
     meters: Meters,
     open_archive: OpenArchive,
-    /// How far the clock on the wall is wrong, milliseconds.
+    /// Offset of the wall clock from the true time.
     skew: AtomicI64,
     process: Mutex<Life>,
 }
@@ -67,7 +66,7 @@ struct Life {
 }
 
 impl Machine {
-    /// A machine with an empty disk.
+    /// Creates a machine with an empty disk.
     pub(crate) fn new(name: &str, config: NodeConfig, meters: &Meters, archive: OpenArchive, seed: u64) -> Self {
         let disk = ModelDisk::default();
         disk.slow(fast(), elapsed, seed);
@@ -111,7 +110,7 @@ impl Machine {
         });
     }
 
-    /// Whether its process tells health checks that it is ready.
+    /// Returns whether the node's readiness check passes.
     pub(crate) fn says_ready(&self) -> bool {
         let life = self.life();
         life.readiness
@@ -119,66 +118,65 @@ impl Machine {
             .is_some_and(|ready| ready.has_changed().is_ok() && ready.borrow().is_ok())
     }
 
-    /// Asks the process to stop in order.
+    /// Requests a graceful shutdown.
     pub(crate) fn ask_to_stop(&self) {
         self.life().stop.cancel();
     }
 
-    /// How the process ended by itself, if it did.
+    /// Returns why the process exited, or `None` if it is running or was killed.
     pub(crate) fn ended(&self) -> Option<Ended> {
         self.life().ended.clone()
     }
 
-    /// Ends the process at once; what it wrote stays.
+    /// Kills the process. Its disk writes survive.
     pub(crate) fn kill(&self, seed: u64) {
         self.life().consensus = None;
         self.disk.kill();
         self.store.crash(seed);
     }
 
-    /// Cuts the power at this moment: what was not synced may be gone.
+    /// Cuts the power at `now`. Unsynced writes may be lost.
     pub(crate) fn lose_power(&self, seed: u64, now: Duration) {
         self.life().consensus = None;
         self.disk.crash_at(seed, now);
         self.store.crash(seed);
     }
 
-    /// The replicated core of the process, once it serves.
+    /// Returns the consensus handle, if the node is serving.
     pub(crate) fn consensus(&self) -> Option<Consensus> {
         self.life().consensus.clone()
     }
 
-    /// How the replicated core is, once the process serves.
+    /// Returns the consensus status, if the node is serving.
     pub(crate) fn status(&self) -> Option<Status> {
         self.consensus().map(|consensus| consensus.status())
     }
 
-    /// How often a process came to serve: one that was declared down begins anew without being started.
+    /// Returns how many times the node began serving. This includes in-process restarts after being declared down.
     pub(crate) fn lives(&self) -> u64 {
         self.life().lives
     }
 
-    /// How often it was started.
+    /// Returns how many times the process was started.
     pub(crate) fn starts(&self) -> u64 {
         self.life().starts
     }
 
-    /// Its configuration.
     pub(crate) fn config(&self) -> NodeConfig {
         self.inner.config.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Changes its configuration, for its next start.
+    /// Changes the configuration. Takes effect at the next start.
     pub(crate) fn configure(&self, change: impl FnOnce(&mut NodeConfig)) {
         change(&mut self.inner.config.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
-    /// Sets how far its clock on the wall is wrong, milliseconds.
+    /// Sets the wall-clock skew in milliseconds.
     pub(crate) fn set_skew(&self, ms: i64) {
         self.inner.skew.store(ms, Ordering::Relaxed);
     }
 
-    /// How far its clock on the wall is wrong, milliseconds.
+    /// Returns the wall-clock skew in milliseconds.
     pub(crate) fn skew(&self) -> i64 {
         self.inner.skew.load(Ordering::Relaxed)
     }
@@ -194,7 +192,7 @@ impl Machine {
             listen: network::listen(&self.inner.name, &self.inner.meters),
             connector: network::connector(&self.inner.name, &self.inner.meters),
             disk: Arc::new(self.disk.process()),
-            // Small, so that files are begun, left and removed often.
+            // Small, so that segments are created, rotated and deleted often.
             log: LogSettings {
                 segment_bytes: 64 << 10,
                 cache_bytes: 16 << 10,
@@ -206,7 +204,7 @@ impl Machine {
                 now.saturating_add_signed(inner.skew.load(Ordering::Relaxed))
             }),
             memory: || 0,
-            // Short of what the operator wants, and far from full.
+            // Less free space than the operator's target, but far from full.
             space: Arc::new(|_| Space {
                 free: 40 << 30,
                 total: 100 << 30,
@@ -218,7 +216,7 @@ impl Machine {
     }
 }
 
-/// A good disk: syncs take 0.2 to 2 milliseconds.
+/// Returns the sync latency of a healthy disk: 0.2 to 2 milliseconds.
 pub(crate) fn fast() -> Latency {
     Latency {
         least: Duration::from_micros(200),

@@ -1,4 +1,7 @@
-//! One seed of the simulation, in one process: `portcullis-chaos sim` runs many.
+//! Deterministic simulation of a cluster under faults. Each process runs one seed, and `portcullis-chaos sim` runs
+//! many.
+//!
+//! Start with `plan`, which turns a seed into a scenario, and `run`, which executes it.
 
 mod bandwidth;
 mod control;
@@ -32,41 +35,41 @@ use crate::fault_kind::Kind;
 use crate::places::Places;
 use crate::plan::Plan;
 
-/// A run allocates small things without end: glibc's own allocator takes a fifth of its time.
+/// A run makes many small allocations, and would spend a fifth of its time in glibc's allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// A promise was broken, as with `portcullis`.
+/// Exit code for an invariant violation, the same as in `portcullis`.
 const VERIFICATION_FAILED: u8 = 12;
 
-/// Runs one seed and prints what it showed as one JSON object. Exits with 12 if a promise was broken.
+/// Runs one seed and prints the result as a JSON object. Exits with 12 if an invariant was violated.
 #[derive(Debug, Parser)]
 #[command(name = "portcullis-sim", version)]
 struct Cli {
-    /// The seed, which fixes everything.
+    /// The seed that determines the whole run.
     #[arg(long)]
     seed: Option<u64>,
-    /// Only these faults of the plan, by their numbers; none with an empty list.
+    /// Injects only the planned faults with these numbers. An empty list injects none.
     #[arg(long, value_delimiter = ',', num_args = 0..)]
     only: Option<Vec<u32>>,
-    /// Writes what happens into this file. What is written is set by RUST_LOG.
+    /// Writes a trace to this file, filtered by RUST_LOG.
     #[arg(long)]
     trace: Option<PathBuf>,
-    /// Runs with this mistake planted.
+    /// Enables this mutant (a deliberate bug).
     #[cfg(feature = "mutants")]
     #[arg(long)]
     mutant: Option<String>,
-    /// Lists the mistakes that can be planted, one JSON object a line.
+    /// Lists the available mutants, one JSON object per line.
     #[cfg(feature = "mutants")]
     #[arg(long)]
     list_mutants: bool,
-    /// Prints the plan and does not run it.
+    /// Prints the plan without running it.
     #[arg(long)]
     plan: bool,
-    /// Prints the kinds of faults, one JSON object a line.
+    /// Lists the fault kinds, one JSON object per line.
     #[arg(long)]
     list_faults: bool,
-    /// Prints the places in the code that many seeds together have to reach, one JSON string a line.
+    /// Lists the log messages that a sweep of many seeds must trigger, one JSON string per line.
     #[arg(long)]
     list_places: bool,
 }
@@ -101,7 +104,7 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
     if mutants::chosen(cli.mutant.as_deref(), cli.list_mutants)? {
         return Ok(true);
     }
-    let seed = cli.seed.context("--seed is missing: name the seed that is to be run")?;
+    let seed = cli.seed.context("--seed is missing: specify the seed to run")?;
     let mut plan = Plan::drawn(seed);
     if let Some(only) = &cli.only {
         plan.faults.retain(|planned| only.contains(&planned.number));
@@ -127,7 +130,7 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
         .with(trace.transpose()?)
         .init();
     run::note_panics();
-    // On a thread that has drawn nothing yet, so that a trace, which draws for its maps, changes nothing.
+    // Use a fresh thread. Setting up a trace consumes randomness for hash maps, which must not affect the run.
     let simulation = std::thread::Builder::new()
         .name("simulation".to_owned())
         .spawn(move || {

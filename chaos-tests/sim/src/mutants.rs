@@ -1,4 +1,4 @@
-//! Choosing the mistake that is planted in this process.
+//! Selects the mutant (deliberate bug) to enable in this process.
 
 use std::io::Write as _;
 
@@ -6,10 +6,11 @@ use anyhow::Context as _;
 use portcullis_domain::mutant::{Mutant, plant};
 use serde_json::json;
 
-/// Plants the one that was asked for, or lists all. True if nothing is to be run.
+/// Lists all mutants if `list` is set, and otherwise enables the named mutant. Returns `true` if the caller should exit
+/// without running.
 ///
 /// # Errors
-/// If there is none of this name.
+/// Fails if no mutant has this name.
 pub(crate) fn chosen(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
     if list {
         for mutant in Mutant::ALL {
@@ -20,7 +21,7 @@ pub(crate) fn chosen(name: Option<&str>, list: bool) -> anyhow::Result<bool> {
         return Ok(true);
     }
     if let Some(name) = name {
-        plant(Mutant::named(name).with_context(|| format!("--mutant {name}: there is none; see --list-mutants"))?);
+        plant(Mutant::named(name).with_context(|| format!("--mutant {name}: unknown mutant; see --list-mutants"))?);
     }
     Ok(false)
 }

@@ -1,4 +1,4 @@
-//! The simulated network under tonic: the connector and the listener of a machine, with a meter on each pair of machines.
+//! A tonic connector and listener for the simulated network, with traffic counters for each pair of machines.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,21 +19,21 @@ use turmoil::net::{TcpListener, TcpStream};
 
 use crate::bandwidth::{Bandwidth, Route};
 
-/// The most that one read returns under a bandwidth limit.
+/// Maximum size of one read under a bandwidth limit.
 const PACKET_BYTES: usize = 1500;
 
-/// What went from one machine to another.
+/// Traffic counters for the connections that one machine opens to another.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Meter {
-    /// Bytes given to the network, on connections that the first machine made.
+    /// Bytes written by the connecting machine.
     pub(crate) sent: u64,
-    /// Bytes that came out at the other end of these connections.
+    /// Bytes read by the accepting machine.
     pub(crate) received: u64,
-    /// Connections that were refused or not answered.
+    /// Connection attempts that were refused or timed out.
     pub(crate) refused: u64,
 }
 
-/// The meters of a network.
+/// Traffic counters and bandwidth limits for the whole network.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Meters {
     pairs: Arc<Mutex<BTreeMap<(String, String), Meter>>>,
@@ -41,7 +41,7 @@ pub(crate) struct Meters {
 }
 
 impl Meters {
-    /// What went from one machine to another.
+    /// Returns the counters for connections from `from` to `to`.
     pub(crate) fn of(&self, from: &str, to: &str) -> Meter {
         let pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
         pairs
@@ -62,17 +62,17 @@ impl Meters {
 
     fn add(&self, from: &str, to: &str, add: impl FnOnce(&mut Meter)) {
         let mut pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
-        // Names are few and short; a pair that is there is found without making new ones only by a linear scan.
+        // Allocating the key is acceptable: names are few and short, and the only alternative is a linear scan.
         add(pairs.entry((from.to_owned(), to.to_owned())).or_default());
     }
 }
 
-/// A stream of the simulated network.
+/// A simulated TCP stream that counts traffic and applies bandwidth limits.
 struct Metered {
     stream: TcpStream,
     pair: Arc<(String, String)>,
     meters: Meters,
-    /// Is this the side that made the connection?
+    /// Whether this side opened the connection.
     made: bool,
     /// The direction that this side reads.
     inbound: Route,
@@ -132,7 +132,7 @@ impl AsyncWrite for Metered {
     }
 }
 
-/// Makes connections from a machine.
+/// Returns a connector for the machine `from`.
 pub(crate) fn connector(from: &str, meters: &Meters) -> Connector {
     let (from, meters) = (from.to_owned(), meters.clone());
     Arc::new(move |address, _| {
@@ -151,7 +151,7 @@ async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<M
         .ok()
         .and_then(turmoil::reverse_lookup)
         .unwrap_or_else(|| host.to_owned());
-    // The network never gives up by itself.
+    // The simulated network has no connect timeout of its own.
     let connecting = tokio::time::timeout(Duration::from_millis(500), TcpStream::connect((host, port)));
     let stream = connecting
         .await
@@ -173,7 +173,7 @@ async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<M
     }
 }
 
-/// Takes connections to a machine.
+/// Returns a listener factory for the machine `to`.
 pub(crate) fn listen(to: &str, meters: &Meters) -> Listen {
     let (to, meters) = (to.to_owned(), meters.clone());
     Arc::new(move |address| {

@@ -1,4 +1,5 @@
-//! P21: acknowledged personal data is on two nodes, and a node that reports its store as complete has it. Judged from the disks.
+//! Checks invariant P21 by reading the disks: acknowledged personal data is on two nodes, and a store that is reported
+//! complete is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use portcullis_domain::replica_placement::COPIES;
 use crate::machine::Machine;
 use crate::world::{Claim, World};
 
-/// The files of a machine's store.
+/// Lists the files of a machine's personal data store.
 pub(crate) fn files(machine: &Machine) -> Vec<std::path::PathBuf> {
     let directory = machine.config().node.data_dir.join("personal");
     let mut files = machine.disk.files();
@@ -20,11 +21,12 @@ pub(crate) fn files(machine: &Machine) -> Vec<std::path::PathBuf> {
     files
 }
 
-/// The commitments of the intact records on a machine's disk. A file has, for each record, its commitment, kind, length and bytes.
+/// Returns the commitments of the intact records on a machine's disk. Each record is stored as commitment, kind, length
+/// and bytes.
 pub(crate) fn stored(machine: &Machine) -> BTreeSet<Digest> {
     let mut stored = BTreeSet::new();
     for file in files(machine) {
-        // A fault may fail one read.
+        // Retry once, because an injected fault may fail a single read.
         let read = || machine.disk.read(&file);
         let content = read().or_else(|_| read()).unwrap_or_default();
         let from = &mut Reader::new(&content);
@@ -36,22 +38,23 @@ pub(crate) fn stored(machine: &Machine) -> BTreeSet<Digest> {
     stored
 }
 
-/// The content of the members' stores.
+/// Returns the records stored by each member.
 fn disks(world: &World) -> Vec<BTreeSet<Digest>> {
     Vec::from_iter(world.members().iter().map(|id| stored(&world.slots[id].machine)))
 }
 
-/// When records got their copies. Nodes soon fetch what they lack, so the end of a run does not show a record that was committed too early.
+/// Tracks when each record became fully replicated. Nodes quickly fetch missing records, so the final state would not
+/// reveal a premature commit.
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
-    /// The size of the longest log at the last look.
+    /// The size of the longest log in the previous sample.
     log_size: u64,
-    /// For each record with enough copies, the size of the log at the last look at which it had too few.
+    /// For each fully replicated record, the log size in the last sample in which it had too few replicas.
     scarce_until: BTreeMap<Digest, u64>,
 }
 
 impl Copies {
-    /// Valid until the first fault, which may take a copy away between two looks.
+    /// Samples the stores. Call only before the first fault, because a fault may destroy a replica between samples.
     pub(crate) fn look(&mut self, world: &World) {
         let statuses = world.statuses();
         let log_size = statuses.values().map(|status| status.log_size).max().unwrap_or(0);
@@ -67,7 +70,7 @@ impl Copies {
         self.log_size = log_size;
     }
 
-    /// Whether a look saw this entry applied while its record had too few copies.
+    /// Returns whether `entry` was seen applied while its record had too few replicas.
     fn came_late(&self, entry: u64, id: &Digest) -> bool {
         entry < self.scarce_until.get(id).copied().unwrap_or(self.log_size)
     }

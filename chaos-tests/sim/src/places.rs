@@ -1,7 +1,7 @@
-//! Places in the code of the nodes that a run came to: every line that a node logs, by its words.
+//! Measures which code paths a run reached by counting the nodes' log messages.
 //!
-//! Nodes say what they do at the places that matter, so nothing has to be planted there. [`SOMETIMES`] are those that many runs
-//! together have to reach, or their faults did not bite; [`NEVER`] are those at which something is broken.
+//! Nodes already log at the interesting points, so no extra instrumentation is needed. A sweep of many seeds must
+//! trigger every message in [`SOMETIMES`], or its faults were ineffective. A message in [`NEVER`] indicates a bug.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,7 +11,7 @@ use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-/// Places that some seed has to reach.
+/// Messages that at least one seed must trigger.
 pub(crate) const SOMETIMES: &[&str] = &[
     "a node was granted its id",
     "a snapshot is damaged and is set aside; the node starts from the one before it and the Raft log",
@@ -29,7 +29,7 @@ pub(crate) const SOMETIMES: &[&str] = &[
     "the members of the cluster were changed",
 ];
 
-/// Places that no run may reach.
+/// Messages that no run may trigger.
 pub(crate) const NEVER: &[&str] = &[
     "a node sent a bundle that is not in the log",
     "actor crashed",
@@ -37,12 +37,12 @@ pub(crate) const NEVER: &[&str] = &[
     "the decision logs of two nodes differ",
 ];
 
-/// Counts the places. Clones count together.
+/// A tracing layer that counts log messages. Clones share the counts.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Places(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl Places {
-    /// Whether this is a line of a node that counts. Spans do not: to note who is in which takes time.
+    /// Selects the nodes' log events. Spans are excluded because tracking them is slow.
     pub(crate) fn counts(line: &Metadata<'_>) -> bool {
         let target = line.target();
         let of_a_node = target.starts_with("portcullis") && !target.starts_with("portcullis_sim");
@@ -55,7 +55,7 @@ impl Places {
         line.is_event() && *line.level() <= level && of_a_node
     }
 
-    /// How often each place was reached so far.
+    /// Returns how often each message has been logged.
     pub(crate) fn reached(&self) -> BTreeMap<String, u64> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -1,4 +1,4 @@
-//! What one seed fixes: the size of the cluster, its timing, the port in front of it, and which faults come when.
+//! Derives a run from a seed: cluster size, timing, port workload and fault schedule.
 
 use std::time::Duration;
 
@@ -10,65 +10,63 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::fault_kind::Kind;
 
-/// Faults of a run come in pairs: two that may overlap.
+/// Faults are scheduled in pairs. The two faults of a pair may overlap.
 const PAIRS: u32 = 3;
-/// The multiples of this seed run a port that selects containers.
+/// Seeds divisible by this enable container selection.
 const SELECTIVE_EVERY: u64 = 3;
-/// The multiples of this seed also have a watch list.
+/// Seeds divisible by this also have a watch list.
 const WATCH_LIST_EVERY: u64 = 2 * SELECTIVE_EVERY;
-/// The multiples of this seed also have image analysts.
+/// Seeds divisible by this also have image analysts.
 const IMAGE_REVIEW_EVERY: u64 = 5 * SELECTIVE_EVERY;
-/// The multiples of this seed also lose personal data stores.
+/// Seeds divisible by this also lose personal data stores.
 const STORE_LOST_EVERY: u64 = 2;
-/// The multiples of this seed have a lane of installed equipment.
+/// Seeds divisible by this have a lane with installed scanners.
 const INSTALLED_LANE_EVERY: u64 = 7;
-/// One seed in so many, from seed 1 on, tries out candidate policies.
+/// Every nth seed, starting at 1, rolls out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
-/// One seed in so many, from seed 3 on, also has a bandwidth limit.
+/// Every nth seed, starting at 3, also has a bandwidth limit.
 const LOW_BANDWIDTH_EVERY: u64 = 5;
 
-/// One fault of a run.
+/// A scheduled fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Planned {
-    /// Its number in the run, from 0.
+    /// Zero-based index within the run.
     pub(crate) number: u32,
-    /// What happens.
     pub(crate) kind: Kind,
-    /// When, since the cluster served first.
+    /// Start time, relative to when the cluster first served requests.
     pub(crate) at: Duration,
-    /// For how long.
+    /// Duration of the fault.
     pub(crate) lasts: Duration,
-    /// What it draws from.
+    /// Seed for the fault's random choices.
     pub(crate) draw: u64,
 }
 
-/// A run.
+/// The parameters of one run.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Plan {
-    /// All of it comes from this.
+    /// The seed from which all other fields are derived.
     pub(crate) seed: u64,
-    /// Nodes that found the cluster.
+    /// Initial number of nodes.
     pub(crate) nodes: u64,
-    /// Port seconds in a simulated one.
+    /// Seconds on the port's clock per simulated second.
     pub(crate) speed: f64,
-    /// Longest time that a message takes.
+    /// Maximum message latency.
     pub(crate) latency: Duration,
-    /// Hosts run in another order at each step.
+    /// Whether hosts run in random order at each step.
     pub(crate) shuffled: bool,
     /// A snapshot is taken after this many Raft entries.
     pub(crate) snapshot_every: u64,
-    /// Commands that may wait on a node.
+    /// Maximum number of pending commands per node.
     pub(crate) proposals: usize,
-    /// How long a node waits for what becomes of a command.
+    /// How long a node waits for a command's outcome.
     pub(crate) call: Duration,
-    /// The port.
+    /// The workload of the simulated port.
     pub(crate) port: PortOptions,
-    /// Faults, by number.
+    /// Scheduled faults, ordered by number.
     pub(crate) faults: Vec<Planned>,
 }
 
 impl Plan {
-    /// What a seed stands for.
     pub(crate) fn drawn(seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(7);
@@ -117,10 +115,10 @@ impl Plan {
         plan.port.rollouts = seed % ROLLOUTS_EVERY == 1;
         plan.port.archive = rng.random_ratio(1, 2);
         if plan.port.archive {
-            // Readings go an hour after their container at the earliest.
+            // Run fast, because readings are archived or deleted no sooner than an hour after their container has left.
             plan.speed = 240.0;
         }
-        // One for each pair of other faults. It is possible only while the other nodes have all data.
+        // Try once per fault pair, because a store can be deleted only while the other nodes have all data.
         for _ in (0..PAIRS).filter(|_| seed.is_multiple_of(STORE_LOST_EVERY)) {
             plan.faults.push(Planned {
                 number: plan.faults.len() as u32,
@@ -146,7 +144,7 @@ impl Plan {
         self.seed.is_multiple_of(INSTALLED_LANE_EVERY)
     }
 
-    /// Sets what the plan says of a node.
+    /// Applies the plan's timeouts and limits to a node's configuration.
     pub(crate) fn tune(&self, config: &mut NodeConfig) {
         config.raft.heartbeat = Duration::from_millis(60);
         config.raft.election_min = Duration::from_millis(250);

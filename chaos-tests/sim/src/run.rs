@@ -1,4 +1,4 @@
-//! One run: start, faults, healing, judgement.
+//! Executes one run: starts the cluster, injects and heals faults, and checks the invariants.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -18,29 +18,28 @@ use crate::plan::{Plan, Planned};
 use crate::world::World;
 use crate::{personal_data, stamps};
 
-/// The cluster serves within this time after its start.
+/// Time allowed for the cluster to start serving.
 const STARTS_WITHIN: Duration = Duration::from_secs(30);
-/// A fault is undone, with what an operator has to do for that, within this time after its end.
+/// Time allowed for healing a fault after it ends, including any operator actions.
 const UNDONE_WITHIN: Duration = Duration::from_secs(90);
-/// A write is applied within this time after all faults are over.
+/// Time allowed for the first applied write after all faults are healed.
 const SERVES_WITHIN: Duration = Duration::from_secs(15);
-/// Every inspection is concluded within this time after the port is calm.
+/// Time allowed for concluding every inspection after the workload winds down.
 const CONCLUDES_WITHIN: Duration = Duration::from_secs(120);
-/// A node that hears of no other knows that it has no quorum within this time: what `plan` sets, and some more.
+/// An isolated node must detect the loss of quorum within this time: the timeout set in `plan`, plus a margin.
 const KNOWN_WITHIN: Duration = Duration::from_millis(2500);
-/// The port goes on after the faults for this time.
+/// How long the workload continues after the last fault is healed.
 const AFTERWARDS: Duration = Duration::from_secs(3);
-/// The simulated network and clock may add so much to a deadline.
+/// Tolerance on deadlines, for delays in the simulated network and clock.
 const SLACK: Duration = Duration::from_millis(500);
 /// A controller and four sensors.
 const DEVICES_OF_A_LANE: u64 = 5;
-/// Steps between two looks at all nodes, and between two moves of faults.
 const LOOK: u64 = 10;
 const MOVE: u64 = 5;
 
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// From now on a panic is put down as a broken promise.
+/// Installs a hook that records panics, so that they are reported as violations.
 pub(crate) fn note_panics() {
     std::panic::set_hook(Box::new(|info| {
         let trace = std::backtrace::Backtrace::force_capture().to_string();
@@ -57,18 +56,18 @@ pub(crate) fn note_panics() {
     }));
 }
 
-/// A fault that has begun.
+/// A fault that has been injected and is not yet healed.
 struct Running {
     planned: Planned,
     began: Duration,
     ended: Option<Duration>,
     active: Box<dyn Active>,
     proof: Option<String>,
-    /// Another fault was under way at some time.
+    /// Whether another fault was active at the same time.
     company: bool,
 }
 
-/// A run under way.
+/// The state of a run in progress.
 struct Run {
     plan: Plan,
     world: World,
@@ -77,7 +76,7 @@ struct Run {
     steps: u64,
     running: Vec<Running>,
     injected: Vec<Injected>,
-    /// Times in which no node reached another, and every one had to know it.
+    /// Periods in which all nodes were isolated and must have detected it.
     cut_off: Vec<CutOff>,
     violations: Vec<Violation>,
 }
@@ -85,7 +84,7 @@ struct Run {
 /// Runs a plan to its end.
 ///
 /// # Errors
-/// If the simulation itself fails. Broken promises are no errors.
+/// Fails if the simulation itself fails. Invariant violations are returned in the outcome.
 pub(crate) fn run(plan: Plan, places: &Places) -> anyhow::Result<Outcome> {
     let mut run = Run {
         world: World::new(&plan)?,
@@ -145,7 +144,7 @@ impl Run {
         Ok((evidence, healed, concluded))
     }
 
-    /// One step of time.
+    /// Advances the simulation by one step and runs the periodic checks that are due.
     fn step(&mut self) -> anyhow::Result<()> {
         self.world.step()?;
         self.steps += 1;
@@ -200,7 +199,7 @@ impl Run {
         }
     }
 
-    /// All faults, until the last one is undone.
+    /// Injects all planned faults and runs until the last is healed.
     fn faults(&mut self) -> anyhow::Result<()> {
         let start = self.world.now();
         let mut planned: Vec<Planned> = self.plan.faults.clone();
@@ -237,7 +236,7 @@ impl Run {
             {
                 let kind = stuck.planned.kind.name();
                 bail!(
-                    "{kind} was not undone within {UNDONE_WITHIN:?}: {}",
+                    "{kind} was not healed within {UNDONE_WITHIN:?}: {}",
                     self.world.describe()
                 );
             }
@@ -287,7 +286,7 @@ impl Run {
         self.running = left;
     }
 
-    /// A process that ends by itself without a fault of its disk or of the members did so for nothing.
+    /// Reports node failures as bugs, unless the plan has a disk or membership fault that could explain them.
     fn unexplained_ends(&mut self) {
         let explains = |kind: Kind| {
             matches!(kind.family(), Family::Disk | Family::Membership)
@@ -299,7 +298,7 @@ impl Run {
         for (node, why) in &self.world.ends {
             self.violations.push(Violation {
                 promise: "bug",
-                what: format!("node {node} ended by itself: {why}"),
+                what: format!("node {node} exited unexpectedly: {why}"),
             });
         }
     }
@@ -319,11 +318,11 @@ impl Run {
         let served = served.filter_map(|operation| operation.returned).map(|at| at.at).min();
         let looks = self.invariants.looks();
         let looked = std::mem::take(&mut self.invariants).looked();
-        // First, because they say why a run was stopped.
+        // List these violations first, because they explain why the run was aborted.
         self.violations.splice(0..0, looked.found);
         let finished = !evidence.logs.is_empty();
         if finished {
-            // The nodes went on for a moment after their logs were read.
+            // The nodes ran on briefly after their logs were read, so ignore later heads.
             let read = evidence.logs.values().map(Vec::len).max().unwrap_or(0) as u64;
             evidence
                 .heads
@@ -332,7 +331,7 @@ impl Run {
             evidence.slack = SLACK;
             self.violations
                 .extend(stamps::check(&evidence, &self.world.found.clock));
-            // A device may be attached twice for a moment; beside lanes and shards there is a scheduler, and placement.
+            // A device may briefly be attached twice. The two extra actors are the scheduler and placement.
             let lanes = u64::from(self.plan.port.lanes);
             evidence.count_loads(lanes * DEVICES_OF_A_LANE * 2, lanes + u64::from(FUSION_SHARDS) + 2);
             evidence.cut_off = std::mem::take(&mut self.cut_off);
@@ -352,7 +351,7 @@ impl Run {
         for place in places::NEVER.iter().filter(|place| reached.contains_key(**place)) {
             self.violations.push(Violation {
                 promise: "bug",
-                what: format!("a node said: {place}"),
+                what: format!("a node logged: {place}"),
             });
         }
         for panic in PANICS.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
@@ -402,7 +401,7 @@ impl Run {
     }
 }
 
-/// Every node serves, all have the same log, and everything is concluded.
+/// Checks that every node is serving, all agree on the leader and log size, and all inspections are concluded.
 fn settled(world: &mut World) -> Result<(), String> {
     let members = world.members();
     let statuses = world.statuses();
@@ -411,9 +410,9 @@ fn settled(world: &mut World) -> Result<(), String> {
         let why = world
             .ends
             .last()
-            .map(|(id, why)| format!("; last end: node {id}: {why}"))
+            .map(|(id, why)| format!("; last exit: node {id}: {why}"))
             .unwrap_or_default();
-        return Err(format!("nodes {away:?} do not serve{why}"));
+        return Err(format!("nodes {away:?} are not serving{why}"));
     }
     let sizes: Vec<_> = statuses
         .values()
@@ -428,7 +427,7 @@ fn settled(world: &mut World) -> Result<(), String> {
     let unused: Vec<u64> = members.into_iter().filter(|id| !world.is_used(*id)).collect();
     if !unused.is_empty() {
         return Err(format!(
-            "nodes {unused:?} serve, and the cluster does not count on them"
+            "nodes {unused:?} are serving but not marked up"
         ));
     }
     match world.open_inspections() {

@@ -1,4 +1,4 @@
-//! The times in the decision log, beside the time at which it really was.
+//! Checks the timestamps in the decision log against the true simulated time.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use portcullis_domain::event::Leaf;
 
 use crate::machine::EPOCH_MS;
 
-/// No entry is stamped with a time that comes later than this after it was seen: what two clocks that agree may differ by, what one may
-/// jump by unnoticed, and what messages that are slow in one direction hide.
+/// How far an entry's timestamp may be ahead of the time it was observed. Covers the tolerated clock skew, an
+/// undetected clock jump and asymmetric network delay.
 const AHEAD: Duration = Duration::from_secs(4);
-/// Nor with one that lies further back: an entry may wait so long for a majority.
+/// How far a timestamp may lag. An entry can wait this long for a quorum.
 const BEHIND: Duration = Duration::from_secs(300);
 
-/// Every entry whose time a wrong clock has made; the first one, which says enough.
+/// Returns a violation for the first entry whose timestamp is out of bounds.
 pub(crate) fn check(evidence: &Evidence, clock: &PortClock) -> Option<Violation> {
     let log = evidence.logs.values().max_by_key(|log| log.len())?;
     let port_time = |at: Duration| clock.port_time(EPOCH_MS + at.as_millis() as u64);
@@ -26,7 +26,7 @@ pub(crate) fn check(evidence: &Evidence, clock: &PortClock) -> Option<Violation>
         wrong.then(|| Violation {
             promise: "P8",
             what: format!(
-                "entry {entry} was made by {:.3} s, when the port's clock showed {}, and says {}",
+                "entry {entry} was applied by {:.3} s, when the port's clock showed {}, but has timestamp {}",
                 seen.as_secs_f64(),
                 port_time(*seen).0,
                 leaf.at.0

@@ -1,4 +1,4 @@
-//! The simulated world: machines, the port in front of them, the operator's desk, and the hand that hurts them.
+//! The simulated world: the machines, the port's clients, the operator's host, and the primitives for fault injection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -26,58 +26,56 @@ use crate::plan::Plan;
 
 /// The host of the port's clients.
 pub(crate) const CLIENTS: &str = "port";
-/// A process that ended by itself is started again after this time, as a supervisor does.
+/// Delay before the simulated supervisor restarts a process that exited.
 const SUPERVISOR: Duration = Duration::from_secs(1);
-/// A node looks for readings that it lacks twice a second; what is newer than this many entries was put on two nodes just now.
+/// How far a node's scan for missing readings, which runs twice a second, may lag behind the log. Readings of newer
+/// entries were only just written to two nodes.
 const LOOKED_THROUGH: u64 = 300;
-/// Reading all logs takes no longer.
+/// Timeout for reading all logs.
 const GATHER: Duration = Duration::from_secs(20);
-/// The cluster.
 pub(crate) const CLUSTER: ClusterId = ClusterId([0x51; 16]);
 
-/// What a node had on its disk when it reported that it lacked nothing.
+/// The records on a node's disk at the time it reported its personal data store complete.
 pub(crate) struct Claim {
     pub(crate) node: u64,
-    /// The entries that the report was about.
+    /// The number of log entries that the report covered.
     pub(crate) log_size: u64,
     pub(crate) stored: BTreeSet<Digest>,
 }
 
-/// A machine in the world.
+/// A machine and its fault state.
 pub(crate) struct Slot {
-    /// It.
     pub(crate) machine: Machine,
-    /// Faults that keep its process from being started.
+    /// The number of faults that prevent the process from restarting.
     pub(crate) held: u32,
-    /// Its data is gone for good: it has to be replaced.
+    /// The node's data is permanently lost, so the node must be replaced.
     pub(crate) spoiled: bool,
-    /// It was removed from the cluster and stays off.
+    /// The node was removed from the cluster and is never restarted.
     pub(crate) gone: bool,
-    /// When its process was seen to have ended by itself.
+    /// When the supervisor noticed that the process had exited.
     ended_at: Option<Duration>,
 }
 
-/// Everything that is simulated.
+/// The complete state of a simulation.
 pub(crate) struct World {
-    /// The simulation.
     pub(crate) sim: turmoil::Sim<'static>,
     /// Machines by number; `node-1` is number 1.
     pub(crate) slots: BTreeMap<u64, Slot>,
-    /// What went over the network.
+    /// Network traffic counters.
     pub(crate) meters: Meters,
-    /// The operator's desk.
+    /// Runs futures on the operator's host.
     pub(crate) control: Control,
-    /// What is done on the host of the port's clients.
+    /// Runs futures on the host of the port's clients.
     clients: Control,
-    /// The nodes that the port's clients ask.
+    /// The nodes to which the port's clients send requests.
     pub(crate) nodes: Nodes,
-    /// What draws for everything that hurts.
+    /// Randomness for fault injection.
     pub(crate) rng: ChaCha8Rng,
-    /// The machine that is being taken in.
+    /// The machine that is currently joining the cluster.
     pub(crate) joining: Option<u64>,
-    /// Longest time that a message takes, usually.
+    /// Maximum message latency in the absence of faults.
     pub(crate) latency: Duration,
-    /// Nodes that ended by themselves, and why.
+    /// The node and error message of each process that failed.
     pub(crate) ends: Vec<(u64, String)>,
     /// A node is refilling its personal data store.
     pub(crate) refilling: bool,
@@ -87,17 +85,17 @@ pub(crate) struct World {
     stop_port: CancellationToken,
     evidence: Arc<Mutex<Option<anyhow::Result<Evidence>>>>,
     last_counts: Arc<Mutex<Counts>>,
-    /// What every node's configuration begins with.
+    /// The template for every node's configuration.
     pub(crate) found: NodeConfig,
     /// Opens the port's archive, the same for every node.
     archive: OpenArchive,
 }
 
 impl World {
-    /// A world in which everything is about to start.
+    /// Creates the world for a plan. Its hosts start at the first step.
     ///
     /// # Errors
-    /// If names or lanes of the plan cannot be.
+    /// Fails if the plan's names or lanes are invalid.
     pub(crate) fn new(plan: &Plan) -> anyhow::Result<Self> {
         let mut builder = turmoil::Builder::new();
         builder
@@ -112,7 +110,7 @@ impl World {
             builder.enable_random_order();
         }
         let nodes = Nodes::default();
-        let mut port = Port::new(plan.port.clone(), nodes.clone()).context("making the port")?;
+        let mut port = Port::new(plan.port.clone(), nodes.clone()).context("creating the port")?;
         let mut found =
             NodeConfig::with_defaults(NodeId(1), Path::new("/node"), SocketAddr::from(([127, 0, 0, 1], PORT)))?;
         found.cluster.id = Some(CLUSTER);
@@ -203,12 +201,12 @@ impl World {
         Ok(world)
     }
 
-    /// Where a machine listens.
+    /// Returns a machine's listen address.
     pub(crate) fn address(&self, id: u64) -> SocketAddr {
         (self.sim.lookup(name(id)), PORT).into()
     }
 
-    /// A machine whose process runs from now on.
+    /// Adds a machine and starts its process.
     fn add(&mut self, id: u64, mut config: NodeConfig) {
         config.node.listen = self.address(id);
         config.node.data_dir = format!("/{}", name(id)).into();
@@ -233,8 +231,8 @@ impl World {
         });
     }
 
-    /// A new machine that asks the others to be taken in. Its number, which is the id it will be granted if no other asks
-    /// meanwhile.
+    /// Adds a machine that requests to join the cluster. Returns its number, which will also be its node id unless
+    /// another node joins concurrently.
     pub(crate) fn join(&mut self) -> u64 {
         let id = self.slots.keys().next_back().map_or(1, |last| last + 1);
         let mut config = self.found.clone();
@@ -251,16 +249,16 @@ impl World {
         }];
         self.add(id, config);
         let (nodes, meters, address) = (self.nodes.clone(), self.meters.clone(), self.address(id).to_string());
-        // A channel belongs to the host that makes it.
+        // A channel is bound to the host that creates it.
         self.clients
             .ask(async move { nodes.add(id, network::connector(CLIENTS, &meters)(&address, Some(id))) });
         id
     }
 
-    /// Moves time on by a step.
+    /// Advances the simulation by one step.
     ///
     /// # Errors
-    /// If the simulation itself fails.
+    /// Fails if the simulation itself fails.
     pub(crate) fn step(&mut self) -> anyhow::Result<()> {
         self.sim
             .step()
@@ -268,25 +266,24 @@ impl World {
         Ok(())
     }
 
-    /// Simulated time since the beginning.
+    /// Returns the time since the start of the simulation.
     pub(crate) fn now(&self) -> Duration {
         self.sim.elapsed()
     }
 
-    /// A machine.
+    /// Returns the slot of machine `id`.
     ///
     /// # Panics
-    /// If there is none of this number.
+    /// Panics if there is no such machine.
     pub(crate) fn slot(&mut self, id: u64) -> &mut Slot {
-        self.slots.get_mut(&id).expect("a machine of the world")
+        self.slots.get_mut(&id).expect("the machine exists")
     }
 
-    /// Does a process run there?
     pub(crate) fn runs(&mut self, id: u64) -> bool {
         self.sim.is_host_running(name(id))
     }
 
-    /// Machines that belong to the cluster.
+    /// Returns the machines that have not been removed from the cluster.
     pub(crate) fn members(&self) -> Vec<u64> {
         self.slots
             .iter()
@@ -295,7 +292,7 @@ impl World {
             .collect()
     }
 
-    /// How each node is whose process serves.
+    /// Returns the status of every serving node.
     pub(crate) fn statuses(&self) -> BTreeMap<u64, Status> {
         let serving = self.slots.iter().filter(|(_, slot)| !slot.gone);
         serving
@@ -303,7 +300,7 @@ impl World {
             .collect()
     }
 
-    /// The leader of the newest term.
+    /// Returns the leader with the highest term.
     pub(crate) fn leader(&self) -> Option<u64> {
         let leads = |status: &Status| status.role == "Leader";
         let statuses = self.statuses();
@@ -311,7 +308,7 @@ impl World {
         leaders.max_by_key(|(_, status)| status.term).map(|(id, _)| *id)
     }
 
-    /// Ends a process as `kill -9` does. False if none runs.
+    /// Kills a process like `kill -9`. Returns `false` if it was not running.
     pub(crate) fn kill(&mut self, id: u64) -> bool {
         if !self.runs(id) {
             return false;
@@ -322,7 +319,7 @@ impl World {
         true
     }
 
-    /// Cuts the power of a machine. False if no process runs there.
+    /// Cuts a machine's power. Returns `false` if its process was not running.
     pub(crate) fn lose_power(&mut self, id: u64) -> bool {
         let ran = self.runs(id);
         self.sim.crash(name(id));
@@ -331,7 +328,7 @@ impl World {
         ran
     }
 
-    /// Starts a process, unless it runs.
+    /// Starts a node's process, unless it is running or the node was removed.
     pub(crate) fn start(&mut self, id: u64) {
         if !self.runs(id) && !self.slot(id).gone {
             self.slot(id).ended_at = None;
@@ -339,7 +336,7 @@ impl World {
         }
     }
 
-    /// Starts processes again that ended by themselves, as a supervisor does.
+    /// Restarts processes that have exited, like a supervisor.
     pub(crate) fn supervise(&mut self) {
         let now = self.now();
         for id in self.members() {
@@ -363,11 +360,11 @@ impl World {
         }
     }
 
-    /// How the cluster is, as the first node that serves sees it: for messages.
+    /// Describes the cluster as seen by the first serving node, for error messages.
     pub(crate) fn describe(&self) -> String {
         let consensus = self.slots.values().find_map(|slot| slot.machine.consensus());
         let Some(consensus) = consensus else {
-            return "no node serves".to_owned();
+            return "no node is serving".to_owned();
         };
         let nodes = consensus.peek(|ledger| {
             let nodes = ledger.nodes().filter(|(_, record)| record.up);
@@ -377,22 +374,22 @@ impl World {
                     .filter(|(_, home)| home.live && home.node == node)
                     .count();
                 let drained = if ledger.carries_nothing(node) {
-                    ", to carry nothing"
+                    ", drained"
                 } else {
                     ""
                 };
-                format!("{node} carries {carries}{drained}")
+                format!("{node} runs {carries} actors{drained}")
             });
             nodes.collect::<Vec<_>>().join("; ")
         });
         format!(
-            "up are: {nodes}; leader {:?}, voters {:?}",
+            "nodes up: {nodes}; leader {:?}, voters {:?}",
             self.leader(),
             consensus.status().voters.keys().collect::<Vec<_>>()
         )
     }
 
-    /// Does the ledger of the leader have this node as one on which actors can be placed?
+    /// Returns whether the leader's ledger marks this node as up, so that actors can be placed on it.
     pub(crate) fn is_used(&self, id: u64) -> bool {
         let leader = self.leader().and_then(|leader| self.slots.get(&leader));
         let consensus = leader.and_then(|slot| slot.machine.consensus());
@@ -401,7 +398,8 @@ impl World {
         })
     }
 
-    /// Could any node be lost now without readings of a conclusion? As an operator sees it in the status.
+    /// Returns whether any one node could be lost without losing a conclusion's readings, according to the status that
+    /// an operator sees.
     pub(crate) fn readings_are_on_two_nodes(&self) -> bool {
         let serving = self.slots.values().filter(|slot| !slot.gone);
         let mut serving = serving.filter_map(|slot| slot.machine.consensus());
@@ -413,48 +411,47 @@ impl World {
         })
     }
 
-    /// What the port's clients did so far.
+    /// Returns the clients' current operation counts.
     pub(crate) fn counts(&self) -> Counts {
         let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
         port.as_ref().map(Port::counts).unwrap_or_default()
     }
 
-    /// Inspections that are not concluded, as far as clients know.
+    /// Returns the inspections that the clients have not seen concluded.
     pub(crate) fn open_inspections(&self) -> Vec<u64> {
         let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
         port.as_ref().map(Port::open).unwrap_or_default()
     }
 
-    /// Nothing is open, and nothing is under way that could open something.
+    /// Returns `true` if no inspection is open and no request in flight could open one.
     pub(crate) fn is_settled(&self) -> bool {
         let port = self.port.lock().unwrap_or_else(PoisonError::into_inner);
         port.as_ref().is_some_and(Port::is_settled)
     }
 
-    /// Ends what clients do wrong.
+    /// Winds down the workload, so that the clients stop misbehaving.
     pub(crate) fn calm(&self) {
         if let Some(port) = &*self.port.lock().unwrap_or_else(PoisonError::into_inner) {
             port.calm();
         }
     }
 
-    /// Stops the clients, and has what they saw and what the nodes hold gathered, which takes some steps.
+    /// Stops the clients and starts collecting their history and the nodes' logs, which takes several steps.
     pub(crate) fn stop_port(&self) {
         self.stop_port.cancel();
     }
 
-    /// What was gathered, once it is there.
+    /// Takes the collected evidence, if collection has finished.
     pub(crate) fn evidence(&self) -> Option<anyhow::Result<Evidence>> {
         self.evidence.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    /// What the port's clients did until they were stopped.
+    /// Returns the clients' operation counts at the time they were stopped.
     pub(crate) fn last_counts(&self) -> Counts {
         self.last_counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-/// The name of a machine.
 pub(crate) fn name(id: u64) -> String {
     format!("node-{id}")
 }

@@ -1,5 +1,5 @@
-//! The simulation itself: the same seed does the same, seeds differ, and a bounded share of them breaks no promise.
-//! `portcullis-chaos sim` runs as many as one likes.
+//! Tests that the simulation is deterministic, that seeds differ, and that a few seeds violate no invariant. Use
+//! `portcullis-chaos sim` to run more seeds.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 use std::collections::BTreeSet;
@@ -10,9 +10,9 @@ use std::time::Duration;
 use portcullis_chaos::simulation::{Outcome, Simulator, Sweep, sweep};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_portcullis-sim");
-/// Seeds that once found something; each line of the file begins with one.
+/// Seeds that found a bug in the past. Each line starts with a seed.
 const REGRESSIONS: &str = include_str!("../../regressions/seeds.txt");
-/// Each seed has to end, also on a slow machine that has other things to do.
+/// Generous enough for a slow, busy machine.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 fn traced(seed: u64, trace: &Path) -> Output {
@@ -36,7 +36,7 @@ fn the_same_seed_gives_the_same_trace_to_the_byte() {
     assert_eq!(one.stdout, two.stdout);
     assert_eq!(serde_json::from_slice::<Outcome>(&one.stdout).unwrap().seed, 3);
     let (first, second) = (std::fs::read(first).unwrap(), std::fs::read(second).unwrap());
-    assert!(first.len() > 100_000, "the trace says much: {} bytes", first.len());
+    assert!(first.len() > 100_000, "the trace is too short: {} bytes", first.len());
     assert!(
         first == second,
         "the traces differ from byte {:?} on",
@@ -44,7 +44,7 @@ fn the_same_seed_gives_the_same_trace_to_the_byte() {
     );
 }
 
-/// The port has used selection, and attempts to escape it were refused.
+/// Asserts that the run exercised selection, and that attempts to evade it were refused.
 fn has_selected(outcome: &Outcome) {
     let applied = [
         "add_rule",
@@ -68,7 +68,7 @@ fn has_selected(outcome: &Outcome) {
     }
 }
 
-/// The one seed that every CI run takes.
+/// The only seed that runs in every CI build.
 #[tokio::test]
 #[ignore = "slow: one-seed"]
 async fn a_port_with_selection_and_faults_violates_no_invariant() {
@@ -106,7 +106,7 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     eprint!("{}", summary.table());
     assert!(summary.failed.is_empty());
     assert_eq!(digests.len(), 3, "each seed runs differently");
-    // Else this has shown nothing.
+    // Guard against a vacuous pass.
     assert!(
         summary.seeds == 3 && summary.faults > 10 && summary.answered > 1000,
         "{summary:?}"

@@ -1,4 +1,4 @@
-//! The loop: load, harm, recovery, judgement, and again.
+//! Crash campaigns. Each cycle applies load, crashes nodes, waits for recovery and verifies the log.
 
 pub mod report;
 
@@ -23,49 +23,50 @@ use crate::passes::Passes;
 use crate::write::Told;
 use crate::write_journal::Account;
 
-/// Every so many cycles the whole log is read again from a node.
+/// Number of cycles between full rereads of the log from a node.
 const READ_AGAIN: u64 = 50;
-/// Share of the time in which cycles may begin. The rest is for the last one and for the judgement of the whole.
+/// Fraction of the time limit in which cycles may start. The rest is reserved for the last cycle and the final check.
 const FOR_CYCLES: f64 = 0.9;
 
-/// What is done to nodes.
+/// How nodes are crashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Harm {
     /// SIGKILL.
     Kill,
-    /// SIGKILL, and the disk loses what was not synced.
+    /// SIGKILL, plus the loss of unsynced writes.
     PowerLoss,
 }
 
-/// What a campaign does.
+/// The parameters of a campaign.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// What is done.
+    /// How nodes are crashed.
     pub harm: Harm,
-    /// Up to this cycle.
+    /// Total number of cycles, including those of earlier runs when resuming.
     pub cycles: u64,
-    /// What victims and moments are drawn from.
+    /// Seed for choosing victims and timing.
     pub seed: u64,
-    /// Longest time until the cluster serves again, and until all nodes agree.
+    /// Timeout for the cluster to serve again, and for all nodes to agree.
     pub within: Duration,
-    /// It is over after this time, whether or not all cycles were done.
+    /// Time limit for the campaign, even if cycles remain.
     pub at_most: Duration,
 }
 
-/// What happened in one cycle.
+/// The result of one cycle.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Cycle {
-    /// Its number, from 1.
+    /// The cycle number, starting at 1.
     pub cycle: u64,
-    /// What was done, to whom: such as `kill leader`.
+    /// The fault and its target, such as `kill leader`.
     pub harm: String,
-    /// The nodes.
+    /// The crashed nodes.
     pub victims: Vec<u64>,
-    /// They were hurt once more while they started.
+    /// Whether the victims were crashed again during startup.
     pub twice: bool,
-    /// Until a write was applied: since the harm if a majority stayed, else since the last start. Milliseconds.
+    /// Milliseconds until a write was applied. Measured from the crash if a quorum survived, and otherwise from the
+    /// last restart.
     pub serving_ms: u64,
-    /// Until all nodes agreed about the whole log, since the last start, milliseconds.
+    /// Milliseconds from the last restart until all nodes agreed on the whole log.
     pub agreed_ms: u64,
     /// Writes of this cycle that took effect.
     pub applied: u64,
@@ -73,11 +74,11 @@ pub struct Cycle {
     pub refused: u64,
     /// Writes of this cycle whose outcome stayed unknown.
     pub unknown: u64,
-    /// Entries of the log.
+    /// The log size after the cycle.
     pub entries: u64,
 }
 
-/// A cluster under load with its judge.
+/// A running campaign: a cluster under load, and its checker.
 pub struct Campaign {
     plan: Plan,
     dir: PathBuf,
@@ -89,22 +90,22 @@ pub struct Campaign {
 }
 
 impl Campaign {
-    /// Starts a cluster in a folder: a new one, or to go on with the one that is there.
+    /// Starts a new cluster in the blueprint's directory, or reopens the existing cluster if `resume` is set.
     ///
     /// # Errors
-    /// If it does not serve in time, or the folder does not fit.
+    /// Fails if the cluster does not serve in time, or if `resume` does not match the directory's contents.
     pub async fn start(plan: Plan, blueprint: &Blueprint, resume: bool) -> anyhow::Result<Self> {
         let dir = blueprint.dir.clone();
         let path = dir.join("cycles.jsonl");
         if path.exists() != resume {
             match resume {
                 true => bail!(
-                    "{} holds no campaign to go on with: {} is missing",
+                    "{} contains no campaign to resume: {} is missing",
                     dir.display(),
                     path.display()
                 ),
                 false => bail!(
-                    "{} holds a campaign already; go on with it by --resume, or choose another folder",
+                    "{} already contains a campaign; pass --resume or choose another directory",
                     dir.display()
                 ),
             }
@@ -135,11 +136,11 @@ impl Campaign {
         })
     }
 
-    /// Runs the cycles that are left, tells each one, and judges the whole at the end.
+    /// Runs the remaining cycles, calling `on_cycle` after each, and then runs the final check.
     ///
     /// # Errors
-    /// If the cluster does not serve again in time, or something of the campaign itself fails. Broken promises are no
-    /// errors: they are in the report.
+    /// Fails if the cluster does not recover in time or the harness itself fails. Invariant violations are returned in
+    /// the report.
     pub async fn run(mut self, mut tell: impl FnMut(&Cycle)) -> anyhow::Result<Report> {
         let started = Instant::now();
         let from = self.done.last().map_or(1, |cycle| cycle.cycle + 1);
@@ -149,7 +150,7 @@ impl Campaign {
             if !violations.is_empty() || started.elapsed() > self.plan.at_most.mul_f64(FOR_CYCLES) {
                 break;
             }
-            // Of each cycle its own, so that going on draws what one run would have drawn.
+            // Seed each cycle separately, so that a resumed campaign makes the same choices as an uninterrupted one.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(number));
             let before = self.checker.load().account().end();
             let mut cycle = self
@@ -168,7 +169,7 @@ impl Campaign {
             && let Some(passes) = self.passes.take()
         {
             let found = passes.judge(self.plan.within, &self.dir).await;
-            let (kept, found) = found.context("the judgement of the raw readings")?;
+            let (kept, found) = found.context("checking the raw readings")?;
             readings = kept;
             violations = found
                 .into_iter()
@@ -180,7 +181,7 @@ impl Campaign {
                 .checker
                 .whole(&mut self.cluster)
                 .await
-                .context("the judgement of the whole")?;
+                .context("running the final check")?;
         }
         self.cluster.stop().await;
         let account = self.checker.load().account();
@@ -198,14 +199,14 @@ impl Campaign {
     async fn cycle(&mut self, number: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Cycle> {
         let within = self.plan.within;
         let (victims, who) = self.victims(rng).await?;
-        let loss = *[Loss::Everything, Loss::Torn].choose(rng).expect("there are two");
+        let loss = *[Loss::Everything, Loss::Torn].choose(rng).expect("the array is not empty");
         let harm = match (self.plan.harm, loss) {
             (Harm::Kill, _) => "kill",
             (Harm::PowerLoss, Loss::Everything) => "power loss",
             (Harm::PowerLoss, Loss::Torn) => "torn power loss",
         };
         self.checker.load().go();
-        // Some load, and then the moment at which something is under way.
+        // Apply some load, then crash while a write is in flight.
         tokio::time::sleep(Duration::from_millis(rng.random_range(50..300))).await;
         self.checker.load().next_send().await;
         tokio::time::sleep(Duration::from_micros(rng.random_range(0..6000))).await;
@@ -248,13 +249,13 @@ impl Campaign {
         })
     }
 
-    /// Leader or follower mostly, two or all now and then.
+    /// Picks the victims and a label for them: usually the leader or a follower, sometimes two nodes or all.
     async fn victims(&self, rng: &mut ChaCha8Rng) -> anyhow::Result<(Vec<u64>, &'static str)> {
         let leader = self.cluster.leader(self.plan.within).await?;
         let ids = self.cluster.ids();
         let others: Vec<u64> = ids.iter().copied().filter(|id| *id != leader).collect();
         let follower = *others.choose(rng).context("a cluster of one node has no followers")?;
-        // A power failure seldom meets one machine of a rack alone.
+        // A power failure rarely affects only one machine in a rack. The percentages are cumulative.
         let (one, two) = match self.plan.harm {
             Harm::Kill => (70, 90),
             Harm::PowerLoss => (45, 65),
@@ -278,10 +279,11 @@ impl Campaign {
         victims.iter().try_for_each(|id| self.cluster.node(*id).start())
     }
 
-    /// Reads what is new in the log at one node, and compares all of it with the account; now and then reads all again.
+    /// Reads new log entries from one node and checks the log against the write journal. Periodically rereads the whole
+    /// log.
     async fn judge(&mut self, rng: &mut ChaCha8Rng) -> anyhow::Result<Vec<Violation>> {
         let again = self.done.len() as u64 % READ_AGAIN == READ_AGAIN - 1;
-        // The lanes go on measuring.
+        // The lanes are still scanning, so the log continues to grow.
         let head = self.cluster.caught_up(self.plan.within).await?;
         self.checker.judge(&self.cluster, &head, again, rng).await
     }

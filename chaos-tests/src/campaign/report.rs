@@ -1,4 +1,4 @@
-//! What a campaign has shown.
+//! The results of a campaign.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,53 +10,53 @@ use crate::oracle::Violation;
 use crate::write::Told;
 use crate::write_journal::Account;
 
-/// The end of a campaign, as printed.
+/// The report printed at the end of a campaign.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
-    /// No promise was broken and all cycles were run.
+    /// Whether all cycles ran without an invariant violation.
     pub passed: bool,
-    /// What was done.
+    /// The kind of fault injected.
     pub harm: &'static str,
-    /// What was drawn from.
+    /// The random seed.
     pub seed: u64,
-    /// Cycles run, of all runs in this folder.
+    /// Cycles completed, across all runs in this directory.
     pub cycles: u64,
-    /// Cycles wanted.
+    /// Cycles requested.
     pub of: u64,
-    /// Processes that were hurt; more than cycles, as some lose several.
+    /// Number of process crashes. A cycle can have several.
     pub victims: u64,
-    /// Writes that took effect, with their answers.
+    /// Writes acknowledged as applied.
     pub applied: u64,
     /// Writes that were refused.
     pub refused: u64,
-    /// Writes whose outcome nobody was told.
+    /// Writes whose outcome is unknown to the client.
     pub unknown: u64,
-    /// Raw readings that the log names and the nodes have: of each device in each pass one piece.
+    /// Raw readings that the log references and the nodes store, one per device and pass.
     pub readings: usize,
-    /// Until a write was applied after the leader alone was hurt.
+    /// Time until a write was applied, after crashing only the leader.
     pub leader: Times,
-    /// Until a write was applied after the majority was hurt, since the start of its processes.
+    /// Time from the restart until a write was applied, after crashing a majority.
     pub majority: Times,
-    /// Until all nodes agreed about the whole log, since the start of those that were hurt.
+    /// Time from the restart until all nodes agreed on the whole log.
     pub agreed: Times,
-    /// Of this run.
+    /// Duration of this run.
     pub seconds: u64,
-    /// Broken promises.
+    /// Invariant violations.
     pub violations: Vec<String>,
-    /// Where everything is.
+    /// The campaign's working directory.
     pub dir: PathBuf,
 }
 
-/// A distribution, milliseconds.
+/// A distribution of durations, in milliseconds.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Times {
-    /// How many there are.
+    /// Number of samples.
     pub count: usize,
-    /// The middle.
+    /// The median.
     pub p50_ms: u64,
-    /// 99 of 100 are no longer.
+    /// The 99th percentile.
     pub p99_ms: u64,
-    /// The longest.
+    /// The maximum.
     pub max_ms: u64,
 }
 

@@ -1,8 +1,8 @@
-//! What a disk holds, and what of it would still be there after the power failed at this moment.
+//! An in-memory file system that tracks which data would survive a power loss.
 //!
-//! The rules are those of POSIX, taken strictly: content and length of a file are durable once the file was synced, a name
-//! (created, removed, renamed) once its folder was synced. What was not synced may be lost, kept, or kept in part: sectors
-//! of a file in any combination, names in the order in which they were given.
+//! It follows a strict reading of POSIX. A file's content and length are durable once the file is synced. A create,
+//! remove or rename is durable once its directory is synced. Unsynced changes may survive fully, partly or not at all:
+//! any subset of a file's sectors, and any prefix of the directory changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
@@ -11,30 +11,30 @@ use std::sync::Arc;
 use rand::{Rng, RngExt};
 use rustix::io::{Errno, Result};
 
-/// What a disk writes as a whole, bytes.
+/// The size of an atomic disk write, in bytes.
 pub const SECTOR: usize = 512;
 const PAGE: usize = 4096;
 
-/// Number of a file or folder.
+/// An inode number.
 pub type Ino = u64;
-/// The folder at the top.
+/// The root directory.
 pub const ROOT: Ino = 1;
 
-/// What becomes of what was not synced when the power fails.
+/// How a power loss affects unsynced changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Loss {
-    /// All of it is gone.
+    /// All unsynced changes are lost.
     Everything,
-    /// A random part of it is kept: any sectors, and the first so many of the names.
+    /// A random subset of the sectors and a random prefix of the directory changes survive.
     Torn,
 }
 
-/// Files and folders with their durable and their present content.
+/// A file system image that stores both the current and the durable state.
 #[derive(Debug)]
 pub struct Image {
     nodes: BTreeMap<Ino, Node>,
     next: Ino,
-    /// Changes of names whose folders were not synced since, in order.
+    /// Directory changes that have not been synced, oldest first.
     unsynced: Vec<Rename>,
     lies: bool,
     syncs: u64,
@@ -50,7 +50,7 @@ enum Node {
 struct File {
     now: Content,
     durable: Content,
-    /// Pages that may differ between the two.
+    /// Pages that may differ between `current` and `durable`.
     touched: BTreeSet<u64>,
 }
 
@@ -67,23 +67,23 @@ struct Folder {
     durable: BTreeMap<OsString, Ino>,
 }
 
-/// A change of names: something loses a name, gets one, or both at once.
+/// A directory change: a removal (`from` only), a creation (`to` only) or a rename (both).
 #[derive(Debug)]
 struct Rename {
     from: Option<(Ino, OsString)>,
     to: Option<(Ino, OsString, Ino)>,
 }
 
-/// What `stat` says.
+/// Metadata of a file or directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stat {
-    /// Its number.
+    /// The inode number.
     pub ino: Ino,
-    /// It is a folder.
+    /// Whether this is a directory.
     pub folder: bool,
-    /// Bytes.
+    /// The file size in bytes, or the number of directory entries.
     pub length: u64,
-    /// Bytes that are really kept.
+    /// Allocated bytes, excluding holes.
     pub kept: u64,
 }
 
@@ -100,20 +100,21 @@ impl Default for Image {
 }
 
 impl Image {
-    /// From now on, a disk that lies acknowledges every sync and makes nothing durable.
+    /// Sets whether syncs report success without making anything durable.
     pub fn lie(&mut self, lies: bool) {
         self.lies = lies;
     }
 
-    /// How many syncs of files and folders were asked for.
+    /// Returns the number of file and directory syncs requested.
     pub fn syncs(&self) -> u64 {
         self.syncs
     }
 
-    /// What is known about a file or folder.
+    /// Returns the metadata of a file or directory.
     ///
     /// # Errors
-    /// If there is none. So it is with the functions below; those on files also refuse folders, and the other way round.
+    /// Fails if the inode does not exist. The other methods also fail if given a directory instead of a file, or vice
+    /// versa.
     pub fn stat(&self, ino: Ino) -> Result<Stat> {
         let (folder, length, kept) = match self.nodes.get(&ino).ok_or(Errno::NOENT)? {
             Node::File(file) => (false, file.now.length, file.now.pages.len() * PAGE),
@@ -127,18 +128,18 @@ impl Image {
         })
     }
 
-    /// The number of a name.
+    /// Resolves a directory entry to its inode.
     ///
     /// # Errors
-    /// If there is none.
+    /// Fails if the entry does not exist.
     pub fn lookup(&self, folder: Ino, name: &OsStr) -> Result<Ino> {
         self.folder(folder)?.now.get(name).copied().ok_or(Errno::NOENT)
     }
 
-    /// All names of a folder.
+    /// Lists the entries of a directory.
     ///
     /// # Errors
-    /// If there is no such folder.
+    /// Fails if the directory does not exist.
     pub fn names(&self, folder: Ino) -> Result<Vec<(OsString, Stat)>> {
         let folder = self.folder(folder)?;
         folder
@@ -148,10 +149,10 @@ impl Image {
             .collect()
     }
 
-    /// Makes an empty file or folder.
+    /// Creates an empty file or directory.
     ///
     /// # Errors
-    /// If the name is taken or the folder is missing.
+    /// Fails if the name already exists or the parent directory does not.
     pub fn create(&mut self, folder: Ino, name: &OsStr, is_folder: bool) -> Result<Ino> {
         if self.folder(folder)?.now.contains_key(name) {
             return Err(Errno::EXIST);
@@ -170,10 +171,10 @@ impl Image {
         Ok(ino)
     }
 
-    /// Takes a name away. The file stays readable for who has it open.
+    /// Removes a directory entry. The file remains readable through open handles.
     ///
     /// # Errors
-    /// If there is no such name, it is of the other kind, or the folder is not empty.
+    /// Fails if the entry is missing, does not match `is_dir`, or is a non-empty directory.
     pub fn remove(&mut self, folder: Ino, name: &OsStr, is_folder: bool) -> Result<()> {
         let ino = self.lookup(folder, name)?;
         match (&self.nodes[&ino], is_folder) {
@@ -191,10 +192,10 @@ impl Image {
         Ok(())
     }
 
-    /// Gives a file or folder another name, replacing what had it.
+    /// Renames a file or directory, replacing any existing target.
     ///
     /// # Errors
-    /// If there is nothing to rename, or a folder that is not empty is in the way.
+    /// Fails if the source does not exist or the target is a non-empty directory.
     pub fn rename(&mut self, from: (Ino, &OsStr), to: (Ino, &OsStr)) -> Result<()> {
         let ino = self.lookup(from.0, from.1)?;
         self.folder(to.0)?;
@@ -210,10 +211,10 @@ impl Image {
         Ok(())
     }
 
-    /// Reads; fewer bytes only at the end of the file.
+    /// Reads `length` bytes at `offset`, or fewer at the end of the file.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if the file does not exist.
     pub fn read(&self, ino: Ino, offset: u64, length: usize) -> Result<Vec<u8>> {
         let Some(Node::File(file)) = self.nodes.get(&ino) else {
             return Err(Errno::NOENT);
@@ -221,10 +222,10 @@ impl Image {
         Ok(file.now.read(offset, length))
     }
 
-    /// Whether a write of so many bytes there would take pages that the file does not have.
+    /// Returns whether writing `length` bytes at `offset` would allocate new pages.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if the file does not exist.
     pub fn takes_pages(&self, ino: Ino, offset: u64, length: usize) -> Result<bool> {
         let Some(Node::File(file)) = self.nodes.get(&ino) else {
             return Err(Errno::NOENT);
@@ -234,20 +235,20 @@ impl Image {
         Ok(length > 0 && pages.any(|page| !file.now.pages.contains_key(&page)))
     }
 
-    /// Writes, and makes the file longer if need be.
+    /// Writes at `offset`, extending the file if necessary.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if the file does not exist.
     pub fn write(&mut self, ino: Ino, offset: u64, bytes: &[u8]) -> Result<()> {
         let file = self.file(ino)?;
         file.touched.extend(file.now.write(offset, bytes));
         Ok(())
     }
 
-    /// Makes a file shorter or longer; what is new is zero.
+    /// Truncates a file, or extends it with zeros.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if the file does not exist.
     pub fn set_length(&mut self, ino: Ino, length: u64) -> Result<()> {
         let file = self.file(ino)?;
         file.touched.extend(file.now.set_length(length));
@@ -257,7 +258,7 @@ impl Image {
     /// Makes content and length of a file durable.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if the file does not exist.
     pub fn sync_file(&mut self, ino: Ino) -> Result<()> {
         self.syncs += 1;
         let lies = self.lies;
@@ -274,10 +275,10 @@ impl Image {
         Ok(())
     }
 
-    /// Makes the names of a folder durable. A change that concerns two folders is never durable by half.
+    /// Makes a directory's entries durable. A rename across directories becomes durable atomically.
     ///
     /// # Errors
-    /// If there is no such folder.
+    /// Fails if the directory does not exist.
     pub fn sync_folder(&mut self, ino: Ino) -> Result<()> {
         self.syncs += 1;
         self.folder(ino)?;
@@ -293,7 +294,7 @@ impl Image {
         Ok(())
     }
 
-    /// The power fails: afterwards the disk holds what was durable, and of the rest what `loss` leaves.
+    /// Simulates a power loss. Durable data survives, and `loss` determines which unsynced changes do.
     pub fn lose_power(&mut self, loss: Loss, rng: &mut impl Rng) {
         let unsynced = std::mem::take(&mut self.unsynced);
         let kept = match loss {
@@ -309,7 +310,7 @@ impl Image {
                 Node::File(file) => file.lose_power(loss, rng),
             }
         }
-        // What has no name any more is gone.
+        // Drop the inodes that are no longer reachable from the root.
         let mut named = BTreeSet::from([ROOT]);
         let mut look = vec![ROOT];
         while let Some(ino) = look.pop() {
@@ -368,7 +369,7 @@ impl File {
     fn lose_power(&mut self, loss: Loss, rng: &mut impl Rng) {
         let touched = std::mem::take(&mut self.touched);
         if loss == Loss::Torn {
-            // Some files come through whole, some not at all, some in pieces.
+            // Vary the probability, so that files survive fully, partly or not at all.
             let share = [0.0, 0.1, 0.5, 0.9, 1.0][rng.random_range(0..5)];
             let length = match rng.random_bool(share) {
                 true => self.now.length,
@@ -410,7 +411,7 @@ impl Content {
         bytes
     }
 
-    /// Returns the pages that it has changed.
+    /// Returns the numbers of the modified pages.
     fn write(&mut self, offset: u64, bytes: &[u8]) -> Vec<u64> {
         let mut touched = Vec::new();
         let mut done = 0;
@@ -431,7 +432,7 @@ impl Content {
         touched
     }
 
-    /// Returns the pages that it has changed.
+    /// Returns the numbers of the modified pages.
     fn set_length(&mut self, length: u64) -> Vec<u64> {
         let mut touched = Vec::new();
         if length < self.length {
@@ -524,7 +525,7 @@ mod tests {
             for sector in content.chunks(SECTOR) {
                 assert!(
                     sector.iter().all(|byte| *byte == sector[0]),
-                    "a sector is written whole"
+                    "sector writes are atomic"
                 );
             }
             seen.insert(content.iter().filter(|byte| **byte == 2).count() / SECTOR);

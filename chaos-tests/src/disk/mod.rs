@@ -1,5 +1,5 @@
-//! A disk whose power can fail: a folder that loses what was not fsynced, through FUSE. It may also be full, fail to sync or
-//! be slow.
+//! A FUSE file system that simulates power loss by discarding unsynced writes. It can also simulate a full disk, and
+//! failing or slow syncs.
 
 mod image;
 mod mount;
@@ -17,7 +17,7 @@ pub use trouble::{Met, Trouble};
 
 use trouble::Troubles;
 
-/// A disk with its folder. The content lives in this process; the folder is gone when the value is.
+/// A mounted fault-injecting disk. Its content is stored in this process's memory, and it is unmounted on drop.
 #[derive(Debug)]
 pub struct PowerDisk {
     folder: PathBuf,
@@ -26,7 +26,7 @@ pub struct PowerDisk {
     session: Option<BackgroundSession>,
 }
 
-/// Why such disks cannot be had here, or `None` if they can.
+/// Returns the reason why FUSE disks are unavailable on this machine, or `None` if they are available.
 pub fn unusable() -> Option<String> {
     if !rustix::process::geteuid().is_root() {
         return Some("mounting a FUSE file system needs root here".to_owned());
@@ -39,14 +39,14 @@ pub fn unusable() -> Option<String> {
 }
 
 impl PowerDisk {
-    /// An empty disk, with its content at `folder`, which is made.
+    /// Creates `mount_point` and mounts an empty disk there.
     ///
     /// # Errors
-    /// If it cannot be mounted there.
+    /// Fails if the disk cannot be mounted.
     pub fn new(folder: &Path) -> anyhow::Result<Self> {
-        // What a process before left when it was killed.
+        // Remove any stale mount left by a killed process.
         mount::detach(folder);
-        std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+        std::fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
         let mut disk = Self {
             folder: folder.to_owned(),
             image: Arc::default(),
@@ -57,18 +57,18 @@ impl PowerDisk {
         Ok(disk)
     }
 
-    /// The power of the disk fails and comes back. Whoever used the folder must be dead already.
+    /// Simulates a power cycle. All processes that use the disk must have exited.
     ///
     /// # Errors
-    /// If the folder cannot be mounted again.
+    /// Fails if the disk cannot be remounted.
     pub fn lose_power(&mut self, loss: Loss, rng: &mut impl Rng) -> anyhow::Result<()> {
-        // Before the content changes: the kernel keeps copies of what it has seen.
+        // Unmount before changing the content, to drop the kernel's caches.
         self.detach();
         self.image().lose_power(loss, rng);
         self.attach()
     }
 
-    /// See [`Image::lie`].
+    /// See [`Image::set_ignore_syncs`].
     pub fn lie(&self, lies: bool) {
         self.image().lie(lies);
     }
@@ -78,12 +78,12 @@ impl PowerDisk {
         self.image().syncs()
     }
 
-    /// From now on, this is wrong with the disk.
+    /// Replaces the active fault.
     pub fn trouble(&self, trouble: Trouble) {
         self.troubles().now = trouble;
     }
 
-    /// Who met its troubles so far.
+    /// Returns how many operations the faults have affected so far.
     pub fn met(&self) -> Met {
         self.troubles().met
     }

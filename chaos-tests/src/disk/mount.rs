@@ -1,4 +1,4 @@
-//! An image as a folder: what the kernel asks, translated.
+//! Serves an `Image` as a FUSE file system.
 
 use std::ffi::OsStr;
 use std::io;
@@ -15,9 +15,9 @@ use fuser::{
 use super::image::{Image, Stat};
 use super::trouble::Troubles;
 
-/// The name under which our file systems stand in the list of mounts.
+/// The file system name shown in the mount table.
 const NAME: &str = "portcullis-chaos";
-/// Nobody but the kernel changes what it has seen.
+/// Long caching is safe because all changes to a mounted image go through the kernel.
 const CACHED: Duration = Duration::from_secs(3600);
 
 /// Mounts an image.
@@ -31,7 +31,7 @@ pub(super) fn mount(
     fuser::spawn_mount(Mounted { image, troubles }, folder, &config)
 }
 
-/// Takes our file system away from a folder, if one is there, also if whoever served it is gone.
+/// Unmounts our file system from `mount_point`, if present. Works even if the process that served it has died.
 pub(super) fn detach(folder: &Path) {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap_or_default();
     let folder = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
@@ -58,14 +58,14 @@ impl Mounted {
         self.troubles.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A sync, with what the disk's troubles make of it.
+    /// Runs `sync`, unless the active fault fails it, and applies any injected delay.
     fn sync(&self, reply: ReplyEmpty, sync: impl FnOnce(&mut Image) -> rustix::io::Result<()> + Send + 'static) {
         match self.troubles().syncs() {
             Err(error) => reply.error(errno(error)),
             Ok(wait) if wait.is_zero() => empty(reply, sync(&mut self.image())),
             Ok(wait) => {
                 let image = self.image.clone();
-                // Elsewhere, so that a slow sync holds up nobody but who waits for it.
+                // Sleep on another thread, so that a slow sync blocks only its caller.
                 std::thread::spawn(move || {
                     std::thread::sleep(wait);
                     let done = sync(&mut image.lock().unwrap_or_else(PoisonError::into_inner));
@@ -81,7 +81,7 @@ fn errno(error: rustix::io::Errno) -> Errno {
 }
 
 fn attributes(stat: Stat) -> FileAttr {
-    // Nobody here looks at times.
+    // Nothing depends on file timestamps.
     let time = SystemTime::UNIX_EPOCH;
     FileAttr {
         ino: INodeNo(stat.ino),
@@ -290,7 +290,7 @@ impl Filesystem for Mounted {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        // Only plain preallocation: the others change what is read.
+        // Support only plain preallocation, because other modes change the file's content.
         if mode != 0 {
             return reply.error(Errno::EOPNOTSUPP);
         }
@@ -360,7 +360,7 @@ mod tests {
         assert!(disk.syncs() >= 3);
 
         drop(disk);
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 0, "it is unmounted");
+        assert_eq!(fs::read_dir(&folder).unwrap().count(), 0, "the disk is unmounted on drop");
     }
 
     #[test]

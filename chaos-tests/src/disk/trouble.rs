@@ -1,36 +1,35 @@
-//! What a disk that keeps its power may still do to whoever uses it: be full, fail to sync, take its time.
+//! Disk faults other than power loss: no space, failing syncs and slow syncs.
 
 use std::time::Duration;
 
 use rustix::io::{Errno, Result};
 
-/// What is wrong with a disk.
+/// A fault injected into a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Trouble {
-    /// Nothing.
+    /// The disk is healthy.
     #[default]
     None,
-    /// There is no room: what would take a new page, or a new name, fails with ENOSPC. So it does on a file system that
-    /// promises room before it has it.
+    /// Allocating a page or creating a directory entry fails with ENOSPC, as on a file system that overcommits
+    /// preallocated space.
     Full,
     /// Every sync fails with EIO and makes nothing durable.
     SyncFails,
-    /// Every sync takes so much longer.
+    /// Every sync is delayed by this duration.
     SyncSlow(Duration),
 }
 
-/// How often users of the disk met its troubles, since it was made.
+/// Counts of the operations affected by faults since the disk was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Met {
-    /// Writes and new names that found no room.
+    /// Writes and creations that failed with ENOSPC.
     pub no_room: u64,
     /// Syncs that failed.
     pub failed_syncs: u64,
-    /// Syncs that were held up.
+    /// Syncs that were delayed.
     pub slow_syncs: u64,
 }
 
-/// Trouble, and who met it.
 #[derive(Debug, Default)]
 pub(super) struct Troubles {
     pub(super) now: Trouble,
@@ -38,7 +37,7 @@ pub(super) struct Troubles {
 }
 
 impl Troubles {
-    /// Something is about to take new room.
+    /// Fails with ENOSPC if the disk is full.
     pub(super) fn takes_room(&mut self) -> Result<()> {
         if self.now == Trouble::Full {
             self.met.no_room += 1;
@@ -47,7 +46,7 @@ impl Troubles {
         Ok(())
     }
 
-    /// A sync is about to be done; returns how long it has to wait.
+    /// Returns the delay to add to a sync, or EIO if syncs are failing.
     pub(super) fn syncs(&mut self) -> Result<Duration> {
         match self.now {
             Trouble::SyncFails => {

@@ -1,4 +1,4 @@
-//! What a run leaves behind for its judges.
+//! Collects the data from a run that the invariant checkers need.
 
 mod readings;
 pub(crate) mod record;
@@ -21,88 +21,87 @@ use crate::write::Told;
 
 pub use record::{Record, Replayed};
 
-/// Entries that are asked for at the same time.
 const AT_ONCE: usize = 32;
 
-/// What is judged.
+/// The input to the invariant checkers.
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
-    /// What clients saw.
+    /// The clients' operations and observations.
     pub history: History,
-    /// The leaves that each node holds at the end, from entry 0, by node id.
+    /// Each node's final log, as encoded leaves from entry 0, by node id.
     pub logs: BTreeMap<u64, Vec<Vec<u8>>>,
-    /// For the raw readings that the log names, by digest: the nodes that have them whole on their disks.
+    /// The nodes that store an intact copy of each raw reading that the log references, by digest.
     pub readings: BTreeMap<Digest, Vec<u64>>,
-    /// Those that came back from the port's archive.
+    /// Readings that were retrieved from the archive or are still on a node.
     pub archived: BTreeSet<Digest>,
-    /// Heads that nodes stated, beside those in the history.
+    /// Log heads reported by nodes, in addition to those in the history.
     pub heads: Vec<Head>,
-    /// When a node was first seen to have applied so many entries, by their number. Empty if nobody looked.
+    /// When each log size was first observed on any node. Empty if the nodes were not sampled.
     pub applied: BTreeMap<u64, Duration>,
-    /// Times in which no node had a quorum and knew it. Nothing may open then.
+    /// Periods in which every node must have detected the loss of quorum. No barrier may open during them.
     pub cut_off: Vec<CutOff>,
-    /// What came after faults.
+    /// Recovery times after faults.
     pub recoveries: Vec<Recovery>,
-    /// Figures of queues and the like.
+    /// Samples of bounded metrics, such as queue lengths.
     pub figures: Vec<Figure>,
-    /// A call may take so much longer than its deadline: what the machine or the simulation adds.
+    /// How far a call may overrun its deadline because of machine or simulation overhead.
     pub slack: Duration,
 }
 
-/// Size and root of the log, as a node stated them.
+/// The log size and root reported by a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Head {
-    /// The node.
+    /// The reporting node.
     pub node: u64,
-    /// How many entries.
+    /// Number of entries.
     pub size: u64,
-    /// The root over them.
+    /// The Merkle root of those entries.
     pub root: Digest,
 }
 
-/// A time without any quorum. Times are those of the history.
+/// A period without a quorum. Times are relative to the start of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CutOff {
-    /// From when on every node must have known it: after the fault, and after the time in which it is noticed.
+    /// The start of the fault plus the time that nodes need to detect it.
     pub from: Duration,
-    /// Until when.
+    /// The end of the period.
     pub until: Duration,
 }
 
-/// What came after the last of some faults ended. Times are those of the history.
+/// The cluster's recovery after a group of faults. Times are relative to the start of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Recovery {
-    /// When nothing was broken any more.
+    /// When the last fault was healed.
     pub healed: Duration,
-    /// When a write that was sent after that was applied.
+    /// When the first write sent after `healed` was applied.
     pub served: Option<Duration>,
-    /// How long that may take.
+    /// Maximum time from `healed` to `served`.
     pub serve_within: Duration,
-    /// When every inspection that was announced had its conclusion; only for the recovery after which the port was calm.
+    /// When all announced inspections were concluded. Set only for the recovery after which the workload wound down.
     pub concluded: Option<Duration>,
-    /// How long that may take; absent if the port went on.
+    /// Maximum time from `healed` to `concluded`, or `None` if the workload continued.
     pub conclude_within: Option<Duration>,
 }
 
-/// A queue, or something else that is bounded.
+/// A sample of a metric with an upper bound, such as a queue length.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Figure {
-    /// The node.
+    /// The sampled node.
     pub node: u64,
-    /// What is counted.
+    /// The metric's name.
     pub name: String,
-    /// How much it was.
+    /// The observed value.
     pub value: u64,
-    /// How much it may be.
+    /// The maximum allowed value.
     pub limit: u64,
 }
 
 impl Evidence {
-    /// What clients saw, and what the nodes hold as soon as they agree about size and root. If they never do, their logs as
-    /// they are, which is for P6 to judge.
+    /// Waits until the nodes agree on the log size and root, then collects their logs and readings. If they never
+    /// agree, collects the diverging logs for the P6 check to report.
     ///
     /// # Errors
-    /// If a node does not answer within the time.
+    /// Fails if a node does not respond within `timeout`.
     pub async fn gather(history: History, nodes: &Nodes, within: Duration) -> anyhow::Result<Self> {
         let end = tokio::time::Instant::now() + within;
         let mut evidence = Self {
@@ -112,7 +111,7 @@ impl Evidence {
         loop {
             evidence.gather_logs(nodes, within).await?;
             (evidence.readings, evidence.archived) = readings::gather(nodes, evidence.reference(), within).await?;
-            // The port's rules may have deleted readings meanwhile, and then the log says more than it did.
+            // Retention may have deleted readings in the meantime, which adds log entries. If so, collect again.
             let unchanged = heads(nodes, within).await? == evidence.heads;
             if unchanged || tokio::time::Instant::now() > end {
                 return Ok(evidence);
@@ -148,7 +147,8 @@ impl Evidence {
         Ok(())
     }
 
-    /// Puts down how many devices and actors each node said that it had, whenever a client asked it.
+    /// Adds the device and actor counts from every node status response in the history to `figures`, with the given
+    /// limits.
     pub fn count_loads(&mut self, devices: u64, actors: u64) {
         for operation in &self.history.operations {
             let (Request::GetNodeStatus(_), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
@@ -170,7 +170,7 @@ impl Evidence {
         }
     }
 
-    /// The log that the others are compared with: of the longest ones, the one that most nodes hold.
+    /// Returns the log that the others are compared with: the longest, with ties going to the log that most nodes have.
     pub(crate) fn reference(&self) -> &[Vec<u8>] {
         let alike = |log: &Vec<Vec<u8>>| self.logs.values().filter(|other| *other == log).count();
         let longest = self.logs.values().max_by_key(|log| (log.len(), alike(log)));
@@ -178,7 +178,7 @@ impl Evidence {
     }
 }
 
-/// The heads of all nodes, as each one holds it now.
+/// Fetches every node's local log head.
 async fn heads(nodes: &Nodes, within: Duration) -> anyhow::Result<Vec<Head>> {
     let mut heads = Vec::new();
     for id in nodes.ids() {
@@ -189,7 +189,7 @@ async fn heads(nodes: &Nodes, within: Duration) -> anyhow::Result<Vec<Head>> {
         heads.push(Head {
             node: id,
             size: answer.size,
-            root: digest(&answer.root).with_context(|| format!("node {id} states a root that is none"))?,
+            root: digest(&answer.root).with_context(|| format!("node {id} reported a malformed root"))?,
         });
     }
     Ok(heads)
@@ -201,11 +201,11 @@ async fn head(node: &Channel, within: Duration) -> anyhow::Result<pb::GetHeadRes
         consistency: pb::Consistency::Local.into(),
     };
     let answer = log.get_head(deadline(request, within));
-    let answer = tokio::time::timeout(within, answer).await.context("no answer")?;
+    let answer = tokio::time::timeout(within, answer).await.context("request timed out")?;
     Ok(answer?.into_inner())
 }
 
-/// The first so many leaves that a node holds.
+/// Fetches a node's first `size` leaves.
 async fn leaves(node: &Channel, size: u64, within: Duration) -> anyhow::Result<Vec<Vec<u8>>> {
     let entries = futures::stream::iter(0..size).map(|entry| leaf(node.clone(), entry, within));
     let mut entries = std::pin::pin!(entries.buffered(AT_ONCE));
@@ -216,7 +216,7 @@ async fn leaves(node: &Channel, size: u64, within: Duration) -> anyhow::Result<V
     Ok(leaves)
 }
 
-/// One leaf. A node that lacks a bundle fetches it first, which may take more than one try.
+/// Fetches one leaf. Retries, because the node may first have to download a missing bundle.
 async fn leaf(node: Channel, entry: u64, within: Duration) -> anyhow::Result<Vec<u8>> {
     let mut log = LogServiceClient::new(node);
     let end = tokio::time::Instant::now() + within;
@@ -228,12 +228,12 @@ async fn leaf(node: Channel, entry: u64, within: Duration) -> anyhow::Result<Vec
                 return Err(anyhow::Error::new(status).context(format!("entry {entry}")));
             }
             Ok(Err(_)) => tokio::time::sleep(within / 200).await,
-            Err(_) => anyhow::bail!("entry {entry} was not answered within {within:?}"),
+            Err(_) => anyhow::bail!("reading entry {entry} timed out after {within:?}"),
         }
     }
 }
 
-/// A digest from the wire.
+/// Parses a digest from a protobuf bytes field.
 pub(crate) fn digest(bytes: &[u8]) -> Option<Digest> {
     bytes.try_into().ok().map(Digest)
 }

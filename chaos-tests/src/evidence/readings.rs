@@ -1,4 +1,4 @@
-//! Which node has which raw readings, asked of each.
+//! Queries each node for the raw readings that it stores.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,14 +17,14 @@ use tonic::{Code, Status};
 use crate::cluster::deadline;
 use crate::port::Nodes;
 
-/// Readings that are asked for at the same time.
 const AT_ONCE: usize = 8;
 
-/// For each of the readings that a log names the nodes that have them whole, ascending, and those that come back from the archive.
-/// Waits until the nodes have copied what they lack, or until the time is over.
+/// Waits up to `timeout` for replication to finish, then locates the readings that `log` references. Returns the sorted
+/// ids of the nodes with an intact copy of each reading, and the set of readings retrievable from the archive or a
+/// node.
 ///
 /// # Errors
-/// If a node does not answer within the time.
+/// Fails if a node does not respond within `timeout`.
 pub(super) async fn gather(
     nodes: &Nodes,
     log: &[Vec<u8>],
@@ -61,12 +61,12 @@ pub(super) async fn gather(
             back.insert(digest);
         }
     }
-    // One that a node still has need not come from there.
+    // A reading that is still on a node need not be fetched from the archive.
     back.extend(held.keys());
     Ok((held, back))
 }
 
-/// The readings that a log says were moved to the archive.
+/// Returns the readings that the log records as archived.
 fn archived(log: &[Vec<u8>]) -> BTreeSet<Digest> {
     let mentions: Vec<Mention> = log.iter().filter_map(|leaf| mentioned(leaf).ok().flatten()).collect();
     let moved: BTreeSet<_> = mentions
@@ -87,7 +87,7 @@ fn archived(log: &[Vec<u8>]) -> BTreeSet<Digest> {
     recorded.flatten().copied().collect()
 }
 
-/// Does every node say that it has what it has to have?
+/// Returns whether every node reports no missing readings for the first `size` log entries.
 async fn are_copied(nodes: &Nodes, size: u64, within: Duration) -> bool {
     for node in nodes.ids() {
         let Some(channel) = nodes.channel(node) else { continue };
@@ -107,7 +107,7 @@ async fn are_copied(nodes: &Nodes, size: u64, within: Duration) -> bool {
     true
 }
 
-/// Whether a node gives readings, every byte as the digest says: from its own disk, or from wherever they are.
+/// Returns whether the node serves readings that match `digest`. With `local_only`, they must come from its own disk.
 async fn has(node: Channel, digest: Digest, here: bool, within: Duration) -> anyhow::Result<bool> {
     let end = Instant::now() + within;
     loop {

@@ -1,4 +1,4 @@
-//! The log as it is judged: the longest one that most nodes hold, and what becomes of the ledger when they are played.
+//! Decodes a run's reference log and replays it into a ledger for the invariant checkers.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,23 +15,24 @@ use std::sync::Arc;
 
 use super::Evidence;
 
-/// The decision log.
+/// The decoded decision log.
 #[derive(Debug, Clone, Default)]
 pub struct Record {
     /// The exact bytes, by entry.
     pub bytes: Vec<Vec<u8>>,
-    /// What they say, with their entries, ascending.
+    /// The decoded leaves with their entry numbers, in ascending order.
     pub leaves: Vec<(u64, Leaf)>,
-    /// Entries whose bytes say nothing, and why.
+    /// Entries that could not be decoded, with the error.
     pub unreadable: Vec<(u64, String)>,
     /// Entries by source and request id.
     pub by_request: BTreeMap<(String, String), Vec<u64>>,
-    /// Entries that break a promise.
+    /// Entries that violate an invariant.
     pub breaches: Vec<Breach>,
 }
 
 impl Record {
-    /// The log of a run: the longest one that most nodes hold. That the others are its beginning is for P6 to say.
+    /// Decodes the reference log: the longest, with ties going to the log that most nodes have. The P6 check verifies
+    /// that the other logs are prefixes of it.
     pub fn of(evidence: &Evidence) -> Self {
         let mut record = Self {
             bytes: evidence.reference().to_vec(),
@@ -55,13 +56,13 @@ impl Record {
         record
     }
 
-    /// The leaf of an entry, if it is there and can be read.
+    /// Returns the leaf at `entry`, if it exists and could be decoded.
     pub fn leaf(&self, entry: u64) -> Option<&Leaf> {
         let at = self.leaves.binary_search_by_key(&entry, |(entry, _)| *entry).ok()?;
         self.leaves.get(at).map(|(_, leaf)| leaf)
     }
 
-    /// The entry of an inspection's conclusion that a barrier order may appeal to.
+    /// Returns the inspection and leaf at `entry` if it is a conclusion, which a barrier order may cite.
     pub fn conclusion(&self, entry: u64) -> Option<(InspectionNo, &Leaf)> {
         let leaf = self.leaf(entry)?;
         match &leaf.event {
@@ -71,48 +72,50 @@ impl Record {
     }
 }
 
-/// A conclusion with all that it was judged from, as the log alone gives it.
+/// A conclusion and all its inputs, reconstructed from the log alone.
 #[derive(Debug, Clone)]
 pub struct Judged {
-    /// Its entry.
+    /// The conclusion's log entry.
     pub entry: u64,
-    /// The inspection right before it.
+    /// The state of the inspection just before the conclusion.
     pub case: Arc<Inspection>,
-    /// The policy that it names, if the log has it.
+    /// The policy that the conclusion cites, if the log contains it.
     pub policy: Option<Arc<Policy>>,
-    /// The policy that had to decide: the active one, or that of a canary.
+    /// The policy that should have decided: the active policy or a canary.
     pub active: Option<Digest>,
-    /// The tier that the active policy gives the recorded evidence for nuclear reasons, if another policy decided.
+    /// If another policy decided, the tier that the active policy assigns for the nuclear threat, given the recorded
+    /// evidence.
     pub nuclear: Tier,
     /// The fusion rule of the cluster version that was active.
     pub rule: FusionRule,
-    /// What was adrift.
+    /// The drift charts that were in alarm.
     pub adrift: Vec<ChartKey>,
 }
 
-/// The ledger, rebuilt from the leaves alone, as an auditor does it.
+/// The result of rebuilding the ledger from the leaves alone, as an auditor would.
 #[derive(Debug, Default)]
 pub struct Replayed {
-    /// The state at the end.
+    /// The final state.
     pub ledger: Ledger,
-    /// The root after each number of leaves, from none on.
+    /// The root for each log size, starting with the empty log.
     pub roots: Vec<Digest>,
-    /// Every conclusion of an inspection that was there.
+    /// The conclusions of existing inspections.
     pub judged: Vec<Judged>,
-    /// Conclusions about what is not there: entry and inspection.
+    /// The entry and inspection number of each conclusion whose inspection does not exist.
     pub unfounded: Vec<(u64, InspectionNo)>,
-    /// Drift alarms and rollbacks that do not follow from the entry before them: entry, and what is wrong.
+    /// Drift alarms and rollbacks that do not follow from the preceding entry, as entry and description.
     pub false_alarms: Vec<(u64, &'static str)>,
-    /// Selections that differ from what their logged inputs give: entry and inspection.
+    /// The entry and inspection number of each selection that cannot be reproduced from its logged inputs.
     pub underived: Vec<(u64, InspectionNo)>,
-    /// Inspections that were released after a command and yet could not leave, each with the first such entry.
+    /// Inspections that were still marked released after a command although they could not leave, each with the first
+    /// such entry.
     pub unrevoked: BTreeMap<InspectionNo, u64>,
     /// The stage of each inspection after each command that changed it.
     pub stages: BTreeMap<(u64, u64), &'static str>,
 }
 
 impl Replayed {
-    /// Plays the log. What cannot be read is left out, so nothing after it can be relied on.
+    /// Replays the log. Undecodable entries are skipped, which makes all later results unreliable.
     pub fn of(record: &Record) -> Self {
         let mut replayed = Self::default();
         replayed.roots.push(replayed.ledger.log().root());
@@ -124,13 +127,13 @@ impl Replayed {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
                 (Event::DriftAlarmed { .. }, Some(_)) => replayed
                     .false_alarms
-                    .push((*entry, "is another alarm than the charts raise")),
+                    .push((*entry, "differs from the alarm that the charts raise")),
                 (Event::DriftAlarmed { .. }, None) => {
                     replayed.false_alarms.push((*entry, "is an alarm that no chart raises"))
                 }
                 (_, Some(_)) => {
                     due.clear();
-                    replayed.false_alarms.push((*entry, "stands where an alarm should"));
+                    replayed.false_alarms.push((*entry, "appears where a drift alarm was expected"));
                 }
                 (_, None) => {}
             }
@@ -188,7 +191,7 @@ impl Replayed {
             if leaf.actor != Actor::Cluster {
                 sender = &leaf.actor;
             }
-            // The entries of one command have one time, and its consequences are the cluster's.
+            // All entries of a command share a timestamp, and its follow-up entries are attributed to the cluster.
             let continues = |next: &Leaf| next.at == leaf.at && [sender, &Actor::Cluster].contains(&&next.actor);
             if !record.leaf(entry + 1).is_some_and(continues) {
                 replayed.check_releases(std::mem::replace(&mut checked, leaf.number), *entry);
@@ -206,7 +209,7 @@ impl Replayed {
     }
 }
 
-/// The state before a leaf, at its time. A mark sets the clock and changes nothing else.
+/// Returns `before` with its clock advanced to the leaf's time. Replaying a `DrillMarked` event has no other effect.
 fn at_time_of(before: &Ledger, leaf: &Leaf) -> Ledger {
     let mut ledger = before.clone();
     ledger.replay(Leaf {
@@ -225,7 +228,7 @@ fn overruled_tier(before: &Ledger, case: &Inspection, leaf: &Leaf, decided_by: &
     }
 }
 
-/// The selection that the inputs in this leaf give, in the state before it.
+/// Recomputes a leaf's selection from its logged inputs and the preceding ledger state.
 fn selected_again(before: &Ledger, leaf: &Leaf) -> Option<Event> {
     let Event::Selected {
         inspection, selection, ..

@@ -1,4 +1,4 @@
-//! Writes that go together on a `Submit` stream: one batch, one answer, and each write put down for itself.
+//! Sends a batch of writes on a `Submit` stream and splits the response into one outcome per write.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +13,8 @@ use super::request::{GRACE, Request};
 use crate::cluster::deadline;
 use crate::write::Told;
 
-/// Sends these writes as one batch and waits for their answers, in their order. Whatever a batch cannot hold, and whatever is
-/// not answered within the time, is unknown.
+/// Sends the writes as one batch and returns their outcomes in order. The outcomes are unknown if a request cannot be
+/// batched or no response arrives in time.
 pub async fn submit(channel: Channel, requests: &[Arc<Request>], limit: Duration) -> Vec<Told> {
     let answers = tokio::time::timeout(limit + GRACE, one_batch(channel, requests, limit)).await;
     let mut results = answers.ok().flatten().unwrap_or_default().into_iter();

@@ -1,6 +1,7 @@
-//! What the clients of a port saw: every call with its request and its answer, every barrier order, every misdeed.
+//! The history observed by a port's clients: every request and response, barrier order and injected sensor fault.
 //!
-//! The order of things is a counter, not a clock: what returned before something else was invoked has the smaller number.
+//! Events are ordered by a counter, not a clock. If one call returned before another was invoked, its return has the
+//! smaller number.
 
 mod batch;
 mod recorder;
@@ -18,84 +19,85 @@ pub use request::{GRACE, Request};
 
 use crate::write::Told;
 
-/// A moment of a history.
+/// A point in a history.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
-    /// Grows with everything that is put down.
+    /// A counter that increases with every recorded event.
     pub order: u64,
-    /// Since the history began, on tokio's clock.
+    /// Time since the history began, on tokio's clock.
     pub at: Duration,
 }
 
-/// One call.
+/// One RPC and its outcome.
 #[derive(Debug, Clone)]
 pub struct Operation {
-    /// Who called.
+    /// The name of the calling client.
     pub client: Arc<str>,
-    /// The node that was asked.
+    /// The node to which the request was sent.
     pub node: u64,
-    /// What was asked.
+    /// The request.
     pub request: Arc<Request>,
-    /// When it was sent.
+    /// When the request was sent.
     pub invoked: Moment,
-    /// When the answer came. Without one it stays open for ever.
+    /// When the call returned. `None` means that the operation is pending forever.
     pub returned: Option<Moment>,
-    /// The deadline that it carried.
+    /// The request's timeout.
     pub limit: Duration,
-    /// The answer. Of a read, `Unknown` says only that it failed.
+    /// The outcome. For a read, `Unknown` just means that it failed.
     pub told: Told,
 }
 
-/// An order that a lane's controller was given.
+/// A barrier order received by a lane's controller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BarrierOrder {
-    /// When it came.
+    /// When the order was received.
     pub given: Moment,
-    /// Through which node.
+    /// The node that delivered the order.
     pub node: u64,
-    /// To whom.
+    /// The receiving controller.
     pub device: DeviceId,
-    /// Of which lane.
+    /// The controller's lane.
     pub lane: LaneId,
-    /// Under which placement of the lane.
+    /// The epoch of the lane's placement.
     pub epoch: Epoch,
-    /// The entry that it appeals to.
+    /// The log entry that justifies the order.
     pub entry: EntryNo,
     /// The inspection.
     pub inspection: InspectionNo,
     /// The container.
     pub equipment: EquipmentId,
-    /// Open, or keep shut.
+    /// Whether the barrier is to open or stay shut.
     pub open: bool,
-    /// The controller obeyed: it had seen no newer one, and the container stood before it.
+    /// Whether the controller executed the order, which requires that it has seen no newer order and that the container
+    /// is at the barrier.
     pub obeyed: bool,
 }
 
-/// What a device of the port does wrong on purpose.
+/// Deliberate misbehaviour by a simulated sensor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Misdeed {
-    /// Sends a reading of an earlier pass again.
+    /// Resends a reading from an earlier pass.
     Replay,
-    /// Signs a reading with a wrong signature.
+    /// Sends a reading with an invalid signature.
     Forge,
-    /// Sends its readings after it has said that it is done.
+    /// Sends its readings after reporting completion.
     Late,
     /// Sends each reading twice.
     Duplicate,
-    /// Leaves sequence numbers out.
+    /// Skips sequence numbers.
     Gap,
     /// Has a clock that is hours off.
     WrongClock,
-    /// Names a former start of the device in a reading.
+    /// Uses a stale boot id in a reading.
     OldBoot,
-    /// Says nothing at all in a pass.
+    /// Sends nothing during a pass.
     Silence,
     /// Sends one reading hundreds of times.
     Flood,
 }
 
 impl Misdeed {
-    /// Whether a sensor can do it with all readings of a pass, so that none of them may count.
+    /// Returns whether this fault can invalidate all of a sensor's readings in a pass.
     pub fn can_spoil_all(self) -> bool {
         matches!(self, Self::Replay | Self::Forge | Self::WrongClock | Self::OldBoot)
     }
@@ -113,7 +115,7 @@ impl Misdeed {
         Self::Flood,
     ];
 
-    /// The word in counts.
+    /// Returns the key used in event counts.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Replay => "replay",
@@ -129,37 +131,37 @@ impl Misdeed {
     }
 }
 
-/// Something that a sensor did wrong in a pass.
+/// One occurrence of a sensor fault during a pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wrong {
-    /// When.
+    /// When the fault occurred.
     pub at: Moment,
-    /// Who.
+    /// The faulty sensor.
     pub device: DeviceId,
-    /// In which inspection.
+    /// The affected inspection.
     pub inspection: InspectionNo,
-    /// In which pass.
+    /// The affected pass.
     pub pass: PassNo,
-    /// What.
+    /// The kind of fault.
     pub misdeed: Misdeed,
-    /// The start of the device.
+    /// The device's boot id.
     pub boot: u64,
-    /// The sequence number that was misused: that of a forged reading, or the first one left out.
+    /// The sequence number of the forged reading, or the first number skipped.
     pub sequence: u64,
-    /// Every reading of the sensor in this pass was so.
+    /// Whether all of the sensor's readings in this pass were affected.
     pub all: bool,
 }
 
-/// A hole in a stream of events that has none by contract.
+/// A gap in an event stream that the API guarantees to be contiguous.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hole {
-    /// Who watched.
+    /// The watching client.
     pub client: Arc<str>,
-    /// Through which node.
+    /// The node that served the stream.
     pub node: u64,
-    /// The entry that should have come.
+    /// The expected entry number.
     pub expected: u64,
-    /// The one that came.
+    /// The entry number received.
     pub came: u64,
 }
 
@@ -168,16 +170,17 @@ pub struct Hole {
 pub struct History {
     /// All calls, in the order in which they were sent.
     pub operations: Vec<Operation>,
-    /// All barrier orders, in the order in which they came.
+    /// All barrier orders, in order of arrival.
     pub orders: Vec<BarrierOrder>,
-    /// What sensors did wrong.
+    /// Injected sensor faults.
     pub wrongs: Vec<Wrong>,
     /// Events that watchers missed.
     pub holes: Vec<Hole>,
 }
 
 impl History {
-    /// When the first write was applied that was sent at this time or later: the cluster serves again.
+    /// Returns the earliest time at which a write sent at or after `moment` was acknowledged, which marks the cluster's
+    /// recovery.
     pub fn applied_after(&self, moment: Duration) -> Option<Duration> {
         self.operations
             .iter()

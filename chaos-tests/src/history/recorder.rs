@@ -1,4 +1,4 @@
-//! Putting down what happens while it happens.
+//! Records a history while the clients run.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::{BarrierOrder, History, Hole, Moment, Operation, Request, Wrong};
 use crate::write::Told;
 
-/// Takes down what clients see. Clones write into the same history.
+/// Records the clients' operations. Clones write to the same history.
 #[derive(Clone)]
 pub struct Recorder(Arc<Inner>);
 
@@ -30,7 +30,7 @@ impl Default for Recorder {
 }
 
 impl Recorder {
-    /// Begins a history.
+    /// Starts an empty history.
     pub fn new() -> Self {
         Self(Arc::new(Inner {
             began: Instant::now(),
@@ -38,12 +38,12 @@ impl Recorder {
         }))
     }
 
-    /// How long it has run.
+    /// Returns the time since recording began.
     pub fn elapsed(&self) -> Duration {
         self.0.began.elapsed()
     }
 
-    /// A call is about to be sent. Returns its place, for the answer.
+    /// Records a request that is about to be sent. Returns the index with which to record its outcome.
     pub fn invoke(&self, client: &Arc<str>, node: u64, request: &Arc<Request>, limit: Duration) -> usize {
         let mut book = self.book();
         let invoked = self.moment(&mut book);
@@ -59,7 +59,7 @@ impl Recorder {
         book.history.operations.len() - 1
     }
 
-    /// The answer to a call came, also if that is "unknown".
+    /// Records the outcome of the operation at `index`. The outcome may be unknown.
     pub fn answer(&self, place: usize, told: Told) {
         let mut book = self.book();
         let returned = self.moment(&mut book);
@@ -69,36 +69,36 @@ impl Recorder {
         }
     }
 
-    /// A controller was given an order; the moment is filled in here.
+    /// Timestamps and records a barrier order.
     pub fn order(&self, mut order: BarrierOrder) {
         let mut book = self.book();
         order.given = self.moment(&mut book);
         book.history.orders.push(order);
     }
 
-    /// A sensor does something wrong; the moment is filled in here.
+    /// Timestamps and records an injected sensor fault.
     pub fn wrong(&self, mut wrong: Wrong) {
         let mut book = self.book();
         wrong.at = self.moment(&mut book);
         book.history.wrongs.push(wrong);
     }
 
-    /// A watcher missed events.
+    /// Records a gap in a watcher's event stream.
     pub fn hole(&self, hole: Hole) {
         self.book().history.holes.push(hole);
     }
 
-    /// The history so far.
+    /// Returns a copy of the history so far.
     pub fn history(&self) -> History {
         self.book().history.clone()
     }
 
-    /// Looks at the history so far without copying it.
+    /// Calls the closure with the history so far, without copying it.
     pub fn look<T>(&self, look: impl FnOnce(&History) -> T) -> T {
         look(&self.book().history)
     }
 
-    /// Takes the history out.
+    /// Takes the history, leaving it empty.
     pub fn take(&self) -> History {
         std::mem::take(&mut self.book().history)
     }

@@ -1,4 +1,4 @@
-//! Everything that the port's clients call, as values: a history holds them, and one function sends them.
+//! An enum of all RPCs that the port's clients make, so that they can be stored in a history and sent by one function.
 
 use std::time::Duration;
 
@@ -25,9 +25,9 @@ use tonic_types::StatusExt as _;
 use crate::cluster::deadline;
 use crate::write::Told;
 
-/// Answers may be pages of inspections.
+/// Large enough for a full page of inspections.
 const ANSWER_MAX: usize = 16 << 20;
-/// A client waits so much longer than the deadline that it states: the node's own answer is the better one.
+/// How long a client waits past its deadline, because the node's response is more informative than a local timeout.
 pub const GRACE: Duration = Duration::from_millis(250);
 
 macro_rules! requests {
@@ -39,17 +39,17 @@ macro_rules! requests {
         }
 
         impl Request {
-            /// The word in counts.
+            /// Returns the key used in call counts.
             pub fn kind(&self) -> &'static str {
                 match self { $(Self::$variant(_) => $kind,)* }
             }
 
-            /// The request's own bytes, which say whether two requests have the same body.
+            /// Returns the encoded message, for comparing request bodies.
             pub fn bytes(&self) -> Vec<u8> {
                 match self { $(Self::$variant(message) => message.encode_to_vec(),)* }
             }
 
-            /// Calls, once, and waits no longer than the deadline and a little.
+            /// Sends the request once, and waits at most `limit` plus `GRACE`.
             pub async fn send(&self, channel: Channel, limit: Duration) -> Told {
                 match self {
                     $(Self::$variant(message) => {
@@ -64,55 +64,55 @@ macro_rules! requests {
 }
 
 requests! {
-    Announce(pb::AnnounceRequest) InspectionServiceClient.announce "announce" "A container is coming.",
-    Adjudicate(pb::AdjudicateRequest) InspectionServiceClient.adjudicate "adjudicate" "An officer decides.",
-    ReportDeparture(pb::ReportDepartureRequest) InspectionServiceClient.report_departure "depart" "A container left.",
-    Amend(pb::AmendAnnouncementRequest) InspectionServiceClient.amend_announcement "amend" "A declaration is replaced.",
-    Withdraw(pb::WithdrawAnnouncementRequest) InspectionServiceClient.withdraw_announcement "withdraw" "An announcement is taken back.",
-    RecordExit(pb::RecordExitRequest) InspectionServiceClient.record_exit "exit" "A gate saw a container leave.",
-    RecordArrival(pb::RecordArrivalRequest) VisitServiceClient.record_arrival "arrive" "A container reached a terminal.",
-    PermitMove(pb::PermitMoveRequest) VisitServiceClient.permit_move "permit" "A container may move without a release.",
-    CloseVisit(pb::CloseVisitRequest) VisitServiceClient.close_visit "close_visit" "An officer ends a visit.",
-    ImportList(pb::ImportWatchlistRequest) WatchlistServiceClient.import_watchlist "import_list" "A watch list is imported.",
-    AddRule(pb::AddRuleRequest) TargetingServiceClient.add_rule "add_rule" "A targeting rule is added.",
-    RetireRule(pb::RetireRuleRequest) TargetingServiceClient.retire_rule "retire_rule" "A targeting rule is retired.",
-    PlaceHold(pb::PlaceHoldRequest) TargetingServiceClient.place_hold "place_hold" "A container is put on hold.",
-    LiftHold(pb::LiftHoldRequest) TargetingServiceClient.lift_hold "lift_hold" "An officer asks or agrees to lift a hold.",
-    Waive(pb::WaiveSelectionRequest) TargetingServiceClient.waive_selection "waive" "An officer asks or agrees to waive a selection.",
-    Refer(pb::ReferInspectionRequest) ExaminationServiceClient.refer_inspection "refer" "An officer orders a scan or an examination.",
-    ReportNqr(pb::ReportNqrRequest) ExaminationServiceClient.report_nqr "report_nqr" "An NQR check is ordered, or has a result.",
-    Examine(pb::RecordExaminationRequest) ExaminationServiceClient.record_examination "examine" "An examination is recorded.",
-    ReverseSeizure(pb::ReverseSeizureRequest) ExaminationServiceClient.reverse_seizure "reverse_seizure" "An officer asks or agrees to reverse a seizure.",
-    DefineScanner(pb::DefineScannerRequest) ScanServiceClient.define_scanner "define_scanner" "A scanner is registered.",
-    SubmitScan(pb::SubmitScanRequest) ScanServiceClient.submit_scan "submit_scan" "An installed scanner reports a container.",
-    DefineLane(pb::DefineLaneRequest) LaneServiceClient.define_lane "define_lane" "A lane is configured.",
-    OpenLane(pb::OpenLaneRequest) LaneServiceClient.open_lane "open_lane" "A lane takes containers.",
-    CloseLane(pb::CloseLaneRequest) LaneServiceClient.close_lane "close_lane" "A lane takes no more containers.",
-    SetRetention(pb::SetRetentionRequest) ReadingServiceClient.set_retention "set_retention" "Raw readings are kept by other rules.",
-    DrainNode(pb::DrainNodeRequest) ClusterServiceClient.drain_node "drain_node" "A node goes out of service.",
-    UndrainNode(pb::UndrainNodeRequest) ClusterServiceClient.undrain_node "undrain_node" "A node comes back into service.",
-    TransferLeader(pb::TransferLeaderRequest) ClusterServiceClient.transfer_leader "transfer_leader" "Another node leads.",
-    ActivatePolicy(pb::ActivatePolicyRequest) PolicyServiceClient.activate_policy "activate_policy" "Another policy takes effect.",
-    ProposePolicy(pb::ProposePolicyRequest) RolloutServiceClient.propose_policy "propose_policy" "A policy becomes a candidate.",
-    StartRollout(pb::StartRolloutRequest) RolloutServiceClient.start_rollout "start_rollout" "A candidate runs in shadow or as a canary.",
-    StopRollout(pb::StopRolloutRequest) RolloutServiceClient.stop_rollout "stop_rollout" "Its run ends.",
-    GetPolicy(pb::GetPolicyRequest) PolicyServiceClient.get_policy "get_policy" "A policy is read.",
-    GetInspection(pb::GetInspectionRequest) InspectionServiceClient.get_inspection "get_inspection" "One container is read.",
-    ListInspections(pb::ListInspectionsRequest) InspectionServiceClient.list_inspections "list_inspections" "Containers are read.",
-    ListLanes(pb::ListLanesRequest) LaneServiceClient.list_lanes "list_lanes" "Lanes are read.",
-    GetHead(pb::GetHeadRequest) LogServiceClient.get_head "get_head" "The head of the log is read.",
-    GetStatus(pb::GetStatusRequest) ClusterServiceClient.get_status "get_status" "The cluster is looked at.",
-    GetNodeStatus(pb::GetNodeStatusRequest) ClusterServiceClient.get_node_status "get_node_status" "A node is looked at.",
-    StartDuty(pb::StartDutyRequest) ReadingRoomServiceClient.start_duty "start_duty" "An image analyst goes on duty.",
-    EndDuty(pb::EndDutyRequest) ReadingRoomServiceClient.end_duty "end_duty" "An image analyst goes off duty.",
-    ReadImage(pb::SubmitImageVerdictRequest) ReadingRoomServiceClient.submit_image_verdict "submit_image_verdict" "An image gets a verdict.",
-    Arbitrate(pb::ArbitrateImageRequest) ReadingRoomServiceClient.arbitrate_image "arbitrate_image" "A disagreement is settled.",
-    GetImageWork(pb::GetImageWorkRequest) ReadingRoomServiceClient.get_image_work "get_image_work" "An analyst's images are listed.",
-    GetReadingRoom(pb::GetReadingRoomRequest) ReadingRoomServiceClient.get_reading_room "get_reading_room" "The disagreements are listed.",
+    Announce(pb::AnnounceRequest) InspectionServiceClient.announce "announce" "Announces a container.",
+    Adjudicate(pb::AdjudicateRequest) InspectionServiceClient.adjudicate "adjudicate" "Records an officer's ruling.",
+    ReportDeparture(pb::ReportDepartureRequest) InspectionServiceClient.report_departure "depart" "Reports a departure.",
+    Amend(pb::AmendAnnouncementRequest) InspectionServiceClient.amend_announcement "amend" "Replaces a declaration.",
+    Withdraw(pb::WithdrawAnnouncementRequest) InspectionServiceClient.withdraw_announcement "withdraw" "Withdraws an announcement.",
+    RecordExit(pb::RecordExitRequest) InspectionServiceClient.record_exit "exit" "Records an exit at a gate.",
+    RecordArrival(pb::RecordArrivalRequest) VisitServiceClient.record_arrival "arrive" "Records an arrival at a terminal.",
+    PermitMove(pb::PermitMoveRequest) VisitServiceClient.permit_move "permit" "Permits a move without a release.",
+    CloseVisit(pb::CloseVisitRequest) VisitServiceClient.close_visit "close_visit" "Closes a visit.",
+    ImportList(pb::ImportWatchlistRequest) WatchlistServiceClient.import_watchlist "import_list" "Imports a watch list.",
+    AddRule(pb::AddRuleRequest) TargetingServiceClient.add_rule "add_rule" "Adds a targeting rule.",
+    RetireRule(pb::RetireRuleRequest) TargetingServiceClient.retire_rule "retire_rule" "Retires a targeting rule.",
+    PlaceHold(pb::PlaceHoldRequest) TargetingServiceClient.place_hold "place_hold" "Puts a container on hold.",
+    LiftHold(pb::LiftHoldRequest) TargetingServiceClient.lift_hold "lift_hold" "Requests or approves lifting a hold.",
+    Waive(pb::WaiveSelectionRequest) TargetingServiceClient.waive_selection "waive" "Requests or approves waiving a selection.",
+    Refer(pb::ReferInspectionRequest) ExaminationServiceClient.refer_inspection "refer" "Orders a scan or an examination.",
+    ReportNqr(pb::ReportNqrRequest) ExaminationServiceClient.report_nqr "report_nqr" "Reports an NQR check's order or result.",
+    Examine(pb::RecordExaminationRequest) ExaminationServiceClient.record_examination "examine" "Records an examination.",
+    ReverseSeizure(pb::ReverseSeizureRequest) ExaminationServiceClient.reverse_seizure "reverse_seizure" "Requests or approves reversing a seizure.",
+    DefineScanner(pb::DefineScannerRequest) ScanServiceClient.define_scanner "define_scanner" "Registers a scanner.",
+    SubmitScan(pb::SubmitScanRequest) ScanServiceClient.submit_scan "submit_scan" "Submits a scan from an installed scanner.",
+    DefineLane(pb::DefineLaneRequest) LaneServiceClient.define_lane "define_lane" "Configures a lane.",
+    OpenLane(pb::OpenLaneRequest) LaneServiceClient.open_lane "open_lane" "Opens a lane.",
+    CloseLane(pb::CloseLaneRequest) LaneServiceClient.close_lane "close_lane" "Closes a lane.",
+    SetRetention(pb::SetRetentionRequest) ReadingServiceClient.set_retention "set_retention" "Sets the retention of raw readings.",
+    DrainNode(pb::DrainNodeRequest) ClusterServiceClient.drain_node "drain_node" "Takes a node out of service.",
+    UndrainNode(pb::UndrainNodeRequest) ClusterServiceClient.undrain_node "undrain_node" "Returns a node to service.",
+    TransferLeader(pb::TransferLeaderRequest) ClusterServiceClient.transfer_leader "transfer_leader" "Transfers leadership.",
+    ActivatePolicy(pb::ActivatePolicyRequest) PolicyServiceClient.activate_policy "activate_policy" "Activates a policy.",
+    ProposePolicy(pb::ProposePolicyRequest) RolloutServiceClient.propose_policy "propose_policy" "Proposes a candidate policy.",
+    StartRollout(pb::StartRolloutRequest) RolloutServiceClient.start_rollout "start_rollout" "Starts a shadow or canary rollout.",
+    StopRollout(pb::StopRolloutRequest) RolloutServiceClient.stop_rollout "stop_rollout" "Stops a rollout.",
+    GetPolicy(pb::GetPolicyRequest) PolicyServiceClient.get_policy "get_policy" "Reads a policy.",
+    GetInspection(pb::GetInspectionRequest) InspectionServiceClient.get_inspection "get_inspection" "Reads an inspection.",
+    ListInspections(pb::ListInspectionsRequest) InspectionServiceClient.list_inspections "list_inspections" "Lists inspections.",
+    ListLanes(pb::ListLanesRequest) LaneServiceClient.list_lanes "list_lanes" "Lists lanes.",
+    GetHead(pb::GetHeadRequest) LogServiceClient.get_head "get_head" "Reads the log head.",
+    GetStatus(pb::GetStatusRequest) ClusterServiceClient.get_status "get_status" "Reads the cluster status.",
+    GetNodeStatus(pb::GetNodeStatusRequest) ClusterServiceClient.get_node_status "get_node_status" "Reads a node's status.",
+    StartDuty(pb::StartDutyRequest) ReadingRoomServiceClient.start_duty "start_duty" "Starts an image analyst's duty.",
+    EndDuty(pb::EndDutyRequest) ReadingRoomServiceClient.end_duty "end_duty" "Ends an image analyst's duty.",
+    ReadImage(pb::SubmitImageVerdictRequest) ReadingRoomServiceClient.submit_image_verdict "submit_image_verdict" "Submits an image verdict.",
+    Arbitrate(pb::ArbitrateImageRequest) ReadingRoomServiceClient.arbitrate_image "arbitrate_image" "Resolves conflicting verdicts.",
+    GetImageWork(pb::GetImageWorkRequest) ReadingRoomServiceClient.get_image_work "get_image_work" "Lists an analyst's images.",
+    GetReadingRoom(pb::GetReadingRoomRequest) ReadingRoomServiceClient.get_reading_room "get_reading_room" "Lists conflicting verdicts.",
 }
 
 impl Request {
-    /// Who asks under which id, if it writes to the ledger.
+    /// Returns the caller and request id, if this is a ledger write.
     pub fn context(&self) -> Option<&pb::RequestContext> {
         match self {
             Self::Announce(request) => request.context.as_ref(),
@@ -152,7 +152,7 @@ impl Request {
         }
     }
 
-    /// It changes something when it succeeds.
+    /// Returns whether the request changes state when it succeeds.
     pub fn writes(&self) -> bool {
         self.context().is_some()
             || matches!(
@@ -161,7 +161,8 @@ impl Request {
             )
     }
 
-    /// The command and entry that an answer to this write names; nothing for reads, or for bytes that are no answer.
+    /// Extracts the command and entry numbers from the response to this write. Returns `None` for reads and undecodable
+    /// responses.
     pub fn applied(&self, answer: &[u8]) -> Option<pb::Applied> {
         match self {
             Self::Announce(_) => pb::AnnounceResponse::decode(answer).ok()?.applied,
@@ -201,7 +202,8 @@ impl Request {
         }
     }
 
-    /// As of when an answer to this read is; nothing for writes and for reads that say nothing about it.
+    /// Extracts the log position at which this read was served. Returns `None` for writes, and for reads that do not
+    /// report a position.
     pub fn read_point(&self, answer: &[u8]) -> Option<pb::ReadPoint> {
         match self {
             Self::GetInspection(_) => pb::GetInspectionResponse::decode(answer).ok()?.read_point,
@@ -214,11 +216,11 @@ impl Request {
         }
     }
 
-    /// What a status that came instead of an answer says.
+    /// Classifies an error status as a refusal or an unknown outcome.
     pub(super) fn failed(&self, status: &Status) -> Told {
         match WriteAnswer::from_status(status) {
             WriteAnswer::Refused { reason, .. } => Told::Refused(reason),
-            // What a read has to say is in the same place, without a word about writes.
+            // A failed read also has its reason in `ErrorInfo`, but without a write outcome.
             WriteAnswer::Unknown { .. } if !self.writes() => status
                 .get_error_details()
                 .error_info()

@@ -28,13 +28,13 @@ pub(super) fn check(evidence: &Evidence) -> Violations {
             found.add(match operation.returned {
                 Some(_) => format!("{what} took {took:?}, its deadline is {:?}", operation.limit),
                 None => format!(
-                    "{what} has had no answer for {took:?}, its deadline is {:?}",
+                    "{what} has had no response for {took:?}, its deadline is {:?}",
                     operation.limit
                 ),
             });
         }
         if matches!(&operation.told, Told::Refused(reason) if reason.is_empty()) {
-            found.add(format!("{what} was refused, and nobody said why"));
+            found.add(format!("{what} was refused without a reason"));
         }
     }
     for figure in evidence.figures.iter().filter(|figure| figure.value > figure.limit) {
@@ -74,14 +74,14 @@ mod tests {
         run.slack = Duration::ZERO;
         run.history.operations[0].returned = None;
         run.history.operations[1].returned.as_mut().unwrap().at = late;
-        assert!(judge(&run).iter().any(|what| what.contains("has had no answer")));
+        assert!(judge(&run).iter().any(|what| what.contains("has had no response")));
     }
 
     #[test]
     fn a_refusal_without_a_reason_and_a_queue_beyond_its_limit_are_found() {
         let mut run = sample::run();
         run.history.operations[0].told = Told::Refused(String::new());
-        assert!(judge(&run)[0].contains("nobody said why"));
+        assert!(judge(&run)[0].contains("without a reason"));
         let mut run = sample::run();
         let figure = |value| Figure {
             node: 2,

@@ -49,11 +49,11 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
         }
         match requests.get(id) {
             None => found.add(format!(
-                "{entries:?} have request {request} of {source}, which was never sent"
+                "entries {entries:?} contain request {request} of {source}, which was never sent"
             )),
             Some(calls) if calls.iter().all(|call| matches!(call.told, Told::Refused(_))) => {
                 found.add(format!(
-                    "{entries:?} have request {request} of {source}, which was refused"
+                    "entries {entries:?} contain request {request} of {source}, which was refused"
                 ));
             }
             Some(calls) => check_refused_not_applied(calls, evidence, record, entries, &known, &mut found),
@@ -87,7 +87,8 @@ fn known_at_call(evidence: &Evidence) -> BTreeMap<u64, u64> {
     evidence.history.operations.iter().map(at_call).collect()
 }
 
-/// Reports a request that took effect while all its attempts so far had been refused, which guarantees no effect.
+/// Reports a request that took effect while all its attempts so far had been refused. A refusal guarantees that the
+/// attempt had no effect.
 fn check_refused_not_applied(
     calls: &[&Operation],
     evidence: &Evidence,
@@ -99,7 +100,8 @@ fn check_refused_not_applied(
     let Some((entry, leaf)) = entries.first().and_then(|entry| Some((entry, record.leaf(*entry)?))) else {
         return;
     };
-    // A smaller log was seen later only where a node lagged behind.
+    // Take the earliest time, because a lagging node can reach a smaller size after another node has reached a larger
+    // size.
     let applied = evidence.applied.range(entry + 1..).map(|(_, at)| *at).min();
     let may_have = |call: &&Operation| {
         let before = known.get(&call.invoked.order).copied().unwrap_or_default();
@@ -109,7 +111,7 @@ fn check_refused_not_applied(
     };
     if let Some(first) = calls.first().filter(|_| !calls.iter().any(may_have)) {
         found.add(format!(
-            "entry {entry} has {} of {}, which had been refused by then, and was repeated with success only later",
+            "entry {entry} has {} of {}, which had been refused by then, and was retried successfully only later",
             first.request.kind(),
             first.client
         ));
@@ -131,11 +133,11 @@ fn acknowledged(
         context.source
     );
     let Some(applied) = operation.request.applied(answer) else {
-        return found.add(format!("{what} was acknowledged with bytes that are no answer"));
+        return found.add(format!("{what} was acknowledged with an undecodable response"));
     };
     let id = (context.source.clone(), context.request_id.clone());
     let Some(entry) = applied.entry else {
-        // A request that changes nothing still has its collector or its report logged.
+        // Even a no-op request may log a `Collected` or `Reported` event.
         let is_kept = |entry: &u64| {
             record
                 .leaf(*entry)
@@ -143,7 +145,7 @@ fn acknowledged(
         };
         if let Some(entries) = record.by_request.get(&id).filter(|all| !all.iter().all(is_kept)) {
             found.add(format!(
-                "{what} was answered to change nothing, and {entries:?} have it"
+                "{what} was acknowledged as a no-op, but is logged at {entries:?}"
             ));
         }
         return;
@@ -157,7 +159,7 @@ fn acknowledged(
             ));
         } else if there != kept {
             found.add(format!(
-                "{what} was acknowledged at entry {entry}, which is another one on node {node}"
+                "{what} was acknowledged at entry {entry}, which differs on node {node}"
             ));
         }
     }
@@ -178,7 +180,7 @@ fn acknowledged(
         _ => ("", "", ""),
     };
     let asked = (&*context.source, &*context.request_id, &*context.principal);
-    // What an announcement adds to a routing has the number after the announcement's.
+    // A routing update caused by an announcement is logged under the next command number.
     let follows = matches!(leaf.event, Event::Moved { .. }) && leaf.number.0 == applied.command_number + 1;
     if by != asked || (leaf.number.0 != applied.command_number && !follows) {
         return found.add(format!(
@@ -188,7 +190,7 @@ fn acknowledged(
     }
     if !matches_request(leaf, &operation.request, answer) {
         found.add(format!(
-            "{what} was acknowledged at entry {entry}, which says: {}",
+            "{what} was acknowledged at entry {entry}, which has a mismatched event: {}",
             leaf.event.kind()
         ));
     }
@@ -251,7 +253,8 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 pb::Ruling::Seize => Some(Ruling::Seize),
                 pb::Ruling::Unspecified => None,
             };
-            // A stop takes effect even if no node can redact its reason, but only with a warning. A release never does.
+            // A hold or seizure takes effect, with a warning, even if no node can redact its reason. A release never
+            // does.
             let warned = request
                 .applied(answer)
                 .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
@@ -330,7 +333,7 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
         (Request::Withdraw(asked), Event::Withdrawn { equipment, reason, .. }) => {
             same(equipment, &asked.equipment_id) && asked.reason == *reason
         }
-        // The container is open under a declaration that was amended since.
+        // The container is already open, and its declaration has since been amended.
         (
             Request::Announce(asked),
             Event::Amended {
@@ -380,7 +383,7 @@ mod tests {
             log[entry].clone_from(&bytes);
         }
         assert!(
-            judge(&run).iter().any(|what| what.contains("which says: adjudicated")),
+            judge(&run).iter().any(|what| what.contains("mismatched event: adjudicated")),
             "{:?}",
             judge(&run)
         );
@@ -468,7 +471,7 @@ mod tests {
     fn a_write_that_took_effect_while_it_was_refused_is_found_although_it_was_repeated() {
         let mut run = sample::run();
         let (last, request, told) = refuse_departure(&mut run);
-        // A read, or another client's write, shows that it was applied before the retry.
+        // A read, or another client's write, shows that the departure was applied before the retry.
         let head = pb::GetHeadResponse {
             read_point: Some(pb::ReadPoint {
                 command_number: u64::MAX,
@@ -485,7 +488,7 @@ mod tests {
             judge(&run)
         );
         run.history.operations[last].told = Told::Unknown;
-        assert_eq!(judge(&run), [""; 0], "it may have taken effect then");
+        assert_eq!(judge(&run), [""; 0], "an unknown outcome may have taken effect");
     }
 
     #[test]
@@ -496,7 +499,7 @@ mod tests {
         let repeated = run.history.operations.last().unwrap().invoked.at;
         let size = run.logs[&1].len() as u64;
         run.applied = BTreeMap::from([(size, repeated)]);
-        assert_eq!(judge(&run), [""; 0], "the repeated call may have done it");
+        assert_eq!(judge(&run), [""; 0], "the retry may have caused the entry");
         run.applied = BTreeMap::from([(size, repeated.saturating_sub(std::time::Duration::from_nanos(1)))]);
         assert!(
             judge(&run).iter().any(|what| what.contains("had been refused by then")),

@@ -1,8 +1,10 @@
-//! P7: fail closed. A barrier opens only on a committed entry that releases the container, and never while no node has a
-//! quorum. Only released or seized containers leave. No container is released if required evidence is missing, could not see, is
-//! stale or is not authentic; on a drifting device; or after a scan whose readings were all forged, replayed, from another boot
-//! or from a skewed clock. The requirements are derived here from the policy and the container's selection, independently of the
-//! engine.
+//! P7: fail closed. A barrier opens only on a committed entry that releases the container, and never while no node has
+//! a quorum. Only released or seized containers leave.
+//!
+//! No container is released if required evidence is missing, inconclusive, stale or not authentic, or if it was
+//! measured by a drifting device. Nor is it released after a scan whose readings were all forged, replayed, from
+//! another boot or from a skewed clock. The requirements are derived here from the policy and the container's
+//! selection, independently of the engine.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,12 +60,12 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
         let set = judged.case.evidence_at(positions);
         for chart in drifting_charts(policy, judged, &set, verdict) {
             found.add(format!(
-                "entry {} releases {inspection}, and {chart} is adrift",
+                "entry {} releases {inspection}, although {chart} is drifting",
                 judged.entry
             ));
         }
         for why in missing(policy, judged, &set, verdict, leaf.at) {
-            found.add(format!("entry {} releases {inspection}, and {why}", judged.entry));
+            found.add(format!("entry {} releases {inspection}, although {why}", judged.entry));
         }
         for piece in set {
             for wrong in tampered(&evidence.history.wrongs, judged, piece) {
@@ -83,7 +85,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
 fn orders(evidence: &Evidence, record: &Record, found: &mut Violations) {
     for order in evidence.history.orders.iter().filter(|order| order.open) {
         let what = format!(
-            "{} was told at {:?} to open for {} ({}) by entry {}",
+            "{} was ordered at {:?} to open for {} ({}) by entry {}",
             order.device, order.given.at, order.equipment, order.inspection, order.entry
         );
         let by = record.leaf(order.entry.0);
@@ -100,7 +102,8 @@ fn orders(evidence: &Evidence, record: &Record, found: &mut Violations) {
     }
 }
 
-/// Once its own truck was reported, no record stays joined to another one.
+/// Checks that a scan without a container number does not stay joined to the wrong container once the right container
+/// has been reported.
 fn joins(evidence: &Evidence, record: &Record, found: &mut Violations) {
     let (mut passes, mut sighted) = (BTreeMap::new(), BTreeSet::new());
     for operation in &evidence.history.operations {
@@ -197,7 +200,7 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
     for requirement in &of_scan.chain(named).collect::<Vec<_>>() {
         let mut there = set.iter().filter(|piece| piece.modality == requirement.modality);
         if !there.clone().any(|piece| sees(requirement, piece)) {
-            why.push(format!("required {} is missing or could not see", requirement.modality));
+            why.push(format!("required {} is missing or inconclusive", requirement.modality));
         } else if !there.any(|piece| sees(requirement, piece) && fresh(requirement, piece)) {
             why.push(format!(
                 "required {} is too old, or of no known age",
@@ -209,13 +212,14 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
         let noted = set.iter().flat_map(|piece| &piece.findings);
         let mut before = noted.filter(|noted| noted.sample <= verdict.at_sample);
         if before.any(|noted| noted.finding.code == rule.code) {
-            why.push(format!("{} alone must keep it here", rule.code));
+            why.push(format!("{} forbids a release", rule.code));
         }
     }
     why
 }
 
-/// Scans in the judged pass whose readings are all invalid, whether or not the policy requires the sensor.
+/// Returns the faults that invalidated all of a sensor's readings in the concluded pass, whether or not the policy
+/// requires the sensor.
 fn invalid_scans<'a>(wrongs: &'a [Wrong], judged: &Judged) -> impl Iterator<Item = &'a Wrong> {
     let pass = (judged.case.no, judged.case.passes);
     wrongs
@@ -303,14 +307,14 @@ mod tests {
                 step.ability = Ability::Shielded;
             }
         });
-        assert!(judge(&shielded)[0].contains("could not see"));
+        assert!(judge(&shielded)[0].contains("inconclusive"));
         let old = sample::with_evidence(|pieces| pieces[0].captured_at = Timestamp(1));
         assert!(judge(&old)[0].contains("is too old"));
         let ahead = sample::with_evidence(|pieces| pieces[0].captured_at.0 += 10 * CLOCKS_APART_MS);
         assert!(judge(&ahead)[0].contains("of no known age"));
         let refused =
             sample::with_evidence(|pieces| pieces[0].findings = vec![sample::noted(FindingCode::ReadingRefused)]);
-        assert!(judge(&refused)[0].contains("READING_REFUSED alone must keep it here"));
+        assert!(judge(&refused)[0].contains("READING_REFUSED forbids a release"));
     }
 
     #[test]
@@ -321,7 +325,7 @@ mod tests {
         assert!(judge(&run)[0].contains("was a forge without any finding"));
         wrong.sequence += 1000;
         run.history.wrongs = vec![wrong];
-        assert_eq!(judge(&run), [""; 0], "it is not among those that were used");
+        assert_eq!(judge(&run), [""; 0], "the forged reading was not used");
     }
 
     #[test]
@@ -334,6 +338,6 @@ mod tests {
         assert!(judge(&run)[0].contains("every reading of lane-1-trace in its pass was a wrong_clock"));
         wrong.pass.0 += 1;
         run.history.wrongs = vec![wrong];
-        assert_eq!(judge(&run), [""; 0], "that pass broke off");
+        assert_eq!(judge(&run), [""; 0], "the fault was in a different pass");
     }
 }

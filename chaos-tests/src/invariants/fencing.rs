@@ -25,7 +25,7 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
     let mut newest: BTreeMap<_, (Epoch, u64)> = BTreeMap::new();
     for order in &evidence.history.orders {
         let what = format!(
-            "{} was told at {:?} to {} for {} ({}) under {} by entry {}",
+            "{} was ordered at {:?} to {} for {} ({}) under {} by entry {}",
             order.device,
             order.given.at,
             if order.open { "open" } else { "keep shut" },
@@ -43,7 +43,7 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
         match record.conclusion(order.entry.0) {
             Some((inspection, _)) if inspection == order.inspection => {}
             None if record.leaf(order.entry.0).is_some_and(changes_clearance) => {}
-            _ => found.add(format!("{what}, which is no conclusion on it")),
+            _ => found.add(format!("{what}, which does not conclude that inspection")),
         }
         let this = (order.epoch, order.entry.0);
         let newest = newest.entry(&order.device).or_insert(this);
@@ -77,7 +77,7 @@ mod tests {
             boot: portcullis_domain::id::BootId(1),
             aborted: Vec::new(),
         };
-        // The node goes down before everything that its actors did.
+        // Declare the node down before any of its actors' entries.
         sample::insert(&mut run, sample::first_announcement(), down);
         assert!(judge(&run)[0].contains("and over"), "{:?}", judge(&run));
         let mut run = sample::run();
@@ -106,18 +106,18 @@ mod tests {
         assert!(judge(&run)[0].contains("never had"));
         let mut run = sample::run();
         run.history.orders[0].entry.0 = 2;
-        assert!(judge(&run)[0].contains("no conclusion on it"));
+        assert!(judge(&run)[0].contains("does not conclude that inspection"));
         let mut run = sample::run();
         let mut old = run.history.orders[0].clone();
         let mut newer = old.clone();
         newer.epoch = Epoch(old.epoch.0 + 1);
         newer.obeyed = false;
         run.history.orders.push(newer);
-        assert_eq!(judge(&run).len(), 1, "only the epoch that never was");
+        assert_eq!(judge(&run).len(), 1, "only the unknown epoch is reported");
         run.history.orders.push(old.clone());
         assert!(judge(&run).iter().any(|what| what.contains("and obeyed it after")));
         old.obeyed = false;
         *run.history.orders.last_mut().unwrap() = old;
-        assert_eq!(judge(&run).len(), 1, "it was refused, as promised");
+        assert_eq!(judge(&run).len(), 1, "ignoring a stale order is correct");
     }
 }

@@ -48,7 +48,7 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
             // The response has expired, or another body used the id first: not a response to this request.
             Told::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
             Told::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
-            // The service itself may refuse to drain a node, without asking the ledger.
+            // The service may refuse to drain a node before the request reaches the ledger.
             Told::Refused(reason) => is_final(reason) && !matches!(*call.request, Request::DrainNode(_)),
             Told::Unknown => false,
         };
@@ -59,7 +59,7 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
             None => first = Some(&call.told),
             Some(first) if cached_part(&call.request, first) == cached_part(&call.request, &call.told) => {}
             Some(first) => found.add(format!(
-                "request {request} of {source} was answered {}, and when it was repeated {}",
+                "request {request} of {source} returned {}, but its retry returned {}",
                 brief(first),
                 brief(&call.told)
             )),
@@ -67,11 +67,11 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
     }
 }
 
-/// `Applied.warning` describes the personal data store during one attempt, and is not part of the cached outcome. Nor are an
-/// analyst's next images.
+/// Strips the parts of a response that are not cached: `Applied.warning`, which describes the personal data store
+/// during one attempt, and an analyst's next images.
 fn cached_part(request: &Request, told: &Told) -> Told {
     use prost::Message as _;
-    /// The key of field 1, which is `Applied` in the response to a write.
+    /// The protobuf tag of field 1, which is `Applied` in the response to a write.
     const KEY: u8 = 0x0a;
 
     if let Told::Applied(bytes) = told
@@ -137,7 +137,7 @@ mod tests {
             let mut run = sample::run();
             let first = run.history.operations[0].clone();
             sample::add(&mut run, (*first.request).clone(), other);
-            assert!(judge(&run)[0].contains("and when it was repeated"));
+            assert!(judge(&run)[0].contains("but its retry returned"));
         }
         let mut run = sample::run();
         let first = run.history.operations[0].clone();

@@ -1,4 +1,5 @@
-//! P4: a container is on at most one lane, a lane has at most one container in a pass and one called up.
+//! P4: lane exclusivity. A container is on at most one lane. A lane scans at most one container and has at most one
+//! more assigned to it.
 
 use portcullis_domain::audit::Promise;
 

@@ -92,7 +92,7 @@ fn check_against_log(evidence: &Evidence, replayed: &Replayed, found: &mut Viola
         match replayed.stages.get(&(seen.number, seen.version)) {
             Some(logged) if *logged == stage => {}
             Some(logged) => found.add(format!(
-                "{} read inspection {} at version {} as {stage}; by the log it was {logged}",
+                "{} read inspection {} at version {} as {stage}; the log has {logged}",
                 operation.client, seen.number, seen.version
             )),
             None => found.add(format!(
@@ -125,7 +125,7 @@ mod tests {
             .rfind(|one| one.request.kind() == "get_inspection");
         let read = read.unwrap();
         let Told::Applied(bytes) = &read.told else {
-            panic!("it was answered")
+            panic!("expected a successful read")
         };
         let mut answer = pb::GetInspectionResponse::decode(&**bytes).unwrap();
         change(&mut answer);
@@ -164,7 +164,8 @@ mod tests {
             inspection.stage = stage.into();
         });
         let found = judge(&run);
-        // If both checkers find it, only the one with an explanation reports; a disagreement would be reported too.
+        // A message mentions "checker" only if the two checkers disagree. If they agree, only the interval checker's
+        // explanation is reported.
         assert!(found.iter().any(|what| what.starts_with("Container(")), "{found:?}");
         assert!(!found.iter().any(|what| what.contains("checker")), "{found:?}");
     }
@@ -175,7 +176,7 @@ mod tests {
         reread(&mut run, |answer| {
             answer.inspection.as_mut().unwrap().stage = pb::Stage::Seized.into()
         });
-        assert!(judge(&run)[0].contains("by the log it was"));
+        assert!(judge(&run)[0].contains("; the log has"));
         reread(&mut run, |answer| answer.inspection.as_mut().unwrap().version = 1);
         assert!(judge(&run)[0].contains("at which nothing changed it"));
     }

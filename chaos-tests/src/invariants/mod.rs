@@ -31,7 +31,7 @@ pub use crate::evidence::{CutOff, Evidence, Figure, Head, Record, Recovery, Repl
 pub struct Violation {
     /// The invariant, such as `P4`.
     pub promise: &'static str,
-    /// What was found, and where.
+    /// A description of the violation and its location.
     pub what: String,
 }
 

@@ -1,5 +1,5 @@
-//! P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's alarms. The release gate
-//! (P19) then judges what follows from it. A scan whose files were lost may be recorded again.
+//! P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's alarms. Its
+//! effect on the release is checked by P19 (release gate). A scan whose files were lost may be recorded again.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ struct Entry {
     files_lost: bool,
 }
 
-/// Adds a log entry of one scan and container. It replaces the previous one if that had lost its files.
+/// Appends a log entry for one scan and container. Replaces the previous entry if that entry's files were lost.
 fn add(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
     let files_lost = findings
         .iter()

@@ -33,14 +33,14 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
                 .filter(|digest| *archived && !evidence.archived.contains(digest))
             {
                 found.add(format!(
-                    "readings {digest} of {inspection} do not come back from the archive"
+                    "readings {digest} of {inspection} cannot be retrieved from the archive"
                 ));
             }
             continue;
         }
         for digest in digests {
             let nodes = evidence.readings.get(&digest).map_or(&[][..], Vec::as_slice);
-            let which = format!("readings {digest} of {inspection}, which entry {entry} rests on, are on");
+            let which = format!("readings {digest} of {inspection}, which entry {entry} references, are on");
             match nodes {
                 [] => found.add(format!("{which} no node")),
                 nodes if nodes.len() < wanted => found.add(format!("{which} {nodes:?} alone")),
@@ -64,7 +64,7 @@ mod tests {
     fn a_clean_run_passes_and_names_readings() {
         let run = sample::run();
         assert_eq!(judge(&run), [""; 0]);
-        assert!(!run.readings.is_empty(), "else this has shown nothing");
+        assert!(!run.readings.is_empty(), "the fixture must contain readings");
     }
 
     #[test]

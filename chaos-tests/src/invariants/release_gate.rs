@@ -1,5 +1,6 @@
-//! P19: a container is released only if its release gate has no open entry. The domain's audit judges this from the leaves, except
-//! for the gate-in of exports. The replayed ledger shows a release that a later command should have revoked.
+//! P19: a container is released only if all its release conditions are met. The domain's audit checks this from the
+//! leaves. This module also checks that exports wait for their gate-in, and uses the replayed ledger to find releases
+//! that a later command should have revoked.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +16,11 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
     let mut found = Violations::by_audit("P19", record, Promise::ReleaseGate);
     for (no, entry) in &replayed.unrevoked {
         found.add(format!(
-            "{no} is still released after entry {entry}, although its gate has an open entry"
+            "{no} is still released after entry {entry}, although a release condition is unmet"
         ));
     }
-    // The workload has one terminal. Once it has reported a gate-in, later exports wait for theirs.
+    // The workload has one terminal. Once it has reported a gate-in, later exports must wait for their own gate-in
+    // before selection.
     let (mut untouched, mut waiting, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
     for (entry, leaf) in &record.leaves {
         let Some(no) = leaf.event.subjects().inspections.first().copied() else {
@@ -37,9 +39,10 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
             Event::Selected {
                 selection, stage, hold, ..
             } => {
-                // A hold from before the announcement has a container selected at once.
+                // A hold placed before the announcement causes immediate selection.
                 let on_hold = hold.is_some() || *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
-                // A hold that outlasted an earlier visit adds no ground if the carried controls already have a scan.
+                // A hold carried over from an earlier visit does not add `Ground::Hold` if the carried controls already
+                // include a scan.
                 let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);
                 if waiting.remove(&no) && selection.draw.is_some() && !on_hold && !carried {
@@ -60,7 +63,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
                 untouched.remove(&no);
                 waiting.remove(&no);
             }
-            // It may have been seen in the port, or been put on hold.
+            // Any other event may mean that the container was seen in the port or put on hold.
             _ => drop(waiting.remove(&no)),
         }
     }

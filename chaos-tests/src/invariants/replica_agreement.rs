@@ -21,7 +21,7 @@ pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
     for (node, log) in &evidence.logs {
         let differs = log.iter().zip(longest).position(|(here, there)| here != there);
         if let Some(entry) = differs {
-            found.add(format!("entry {entry} is another one on node {node}"));
+            found.add(format!("entry {entry} differs on node {node}"));
         }
     }
     let mut frontier = Frontier::default();
@@ -30,9 +30,9 @@ pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
         frontier.append(leaf_hash(leaf));
         roots.push(frontier.root());
     }
-    // The ledger rebuilt from the decoded leaves has the root in its state: re-encoding them must give the same bytes.
+    // The replayed ledger computes its root from re-encoded leaves, so this checks that they round-trip.
     if replayed.roots.len() == roots.len() && replayed.roots.last() != roots.last() {
-        found.add("the leaves, read and written again, give another root");
+        found.add("re-encoding the leaves changes the root");
     }
     let mut stated = |node: u64, size: u64, root: Option<Digest>| {
         let known = usize::try_from(size).ok().and_then(|size| roots.get(size)).copied();
@@ -42,7 +42,7 @@ pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
                 "node {node} stated a log of {size} entries, and in the end there are {}",
                 longest.len()
             )),
-            (_, None) => found.add(format!("node {node} stated a root that is none")),
+            (_, None) => found.add(format!("node {node} reported a malformed root")),
             (Some(known), Some(root)) => found.add(format!(
                 "node {node} stated root {root} over {size} entries; the leaves give {known}"
             )),
@@ -101,7 +101,7 @@ mod tests {
         assert!(judge(&run)[0].contains("different numbers of entries"));
         let mut run = sample::run();
         run.logs.get_mut(&3).unwrap()[4][9] ^= 1;
-        assert_eq!(judge(&run), ["entry 4 is another one on node 3"]);
+        assert_eq!(judge(&run), ["entry 4 differs on node 3"]);
     }
 
     #[test]

@@ -1,6 +1,6 @@
-//! P8: reproducibility. A decision can be re-derived from the log alone, bit for bit: the same evidence and policy give the same
-//! result, as do the inputs of a selection. Every leaf round-trips to the same bytes. Log time, which determines ages, is
-//! monotonic, unless a skewed clock had put it far ahead.
+//! P8: reproducibility. Every decision can be recomputed from the log alone, bit for bit: a conclusion from its
+//! evidence and policy, and a selection from its inputs. Every leaf round-trips to the same bytes. Log time, which
+//! determines ages, is monotonic, unless a skewed clock had put it far ahead.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
@@ -15,7 +15,8 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
     }
     for pair in record.leaves.windows(2) {
         let ((_, before), (entry, leaf)) = (&pair[0], &pair[1]);
-        // The alarms that a conclusion raises follow it under its number, as a rollback follows its assessment.
+        // Alarms share the command number of the conclusion that raised them, and a rollback shares that of its
+        // assessment.
         let raised = matches!(
             (&before.event, &leaf.event),
             (
@@ -35,7 +36,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
     for (entry, leaf) in &record.leaves {
         let kept = usize::try_from(*entry).ok().and_then(|at| record.bytes.get(at));
         if kept != Some(&leaf.bytes()) {
-            found.add(format!("entry {entry}, read and written again, has other bytes"));
+            found.add(format!("entry {entry}'s bytes change when it is re-encoded"));
         }
     }
     for (entry, inspection) in &replayed.unfounded {
@@ -43,7 +44,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
     }
     for (entry, inspection) in &replayed.underived {
         found.add(format!(
-            "entry {entry} selects {inspection} otherwise than its inputs give"
+            "entry {entry} selects {inspection} inconsistently with its inputs"
         ));
     }
     for (entry, why) in &replayed.false_alarms {
@@ -73,7 +74,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
         let entry = judged.entry;
         if judged.active != Some(*policy) {
             found.add(format!(
-                "entry {entry} judges {inspection} by {policy}, which was not active"
+                "entry {entry} concludes {inspection} by {policy}, which was not active"
             ));
         }
         if judged.case.nuclear_tier(verdict) < judged.nuclear {
@@ -83,13 +84,13 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
         }
         if *equipment != judged.case.equipment || *evidence != judged.case.evidence_set() {
             found.add(format!(
-                "entry {entry} judges {inspection} from {evidence:?}; recorded is another set"
+                "entry {entry} concludes {inspection} from {evidence:?}, not the recorded evidence"
             ));
             continue;
         }
         let Some(policy) = &judged.policy else {
             found.add(format!(
-                "entry {entry} judges {inspection} by a policy that the log does not have"
+                "entry {entry} concludes {inspection} by a policy that the log does not have"
             ));
             continue;
         };
@@ -98,7 +99,7 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
             .judged_by(judged.rule, policy, evidence, leaf.at, &judged.adrift);
         if to_bytes(&again) != to_bytes(verdict) {
             found.add(format!(
-                "entry {entry} says {} of {inspection} with {:?}; deriving it again gives {} with {:?}",
+                "entry {entry} records {} for {inspection} with {:?}; deriving it again gives {} with {:?}",
                 verdict.tier, verdict.scores, again.tier, again.scores
             ));
         }
@@ -133,7 +134,7 @@ mod tests {
         let mut run = sample::run();
         sample::change(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { verdict, .. } = event else {
-                panic!("a conclusion")
+                panic!("expected a conclusion")
             };
             let score = verdict.scores.of(ThreatFamily::Nuclear);
             verdict.scores = verdict.scores.with(ThreatFamily::Nuclear, score + 1);
@@ -156,15 +157,15 @@ mod tests {
         let mut run = sample::run();
         sample::change(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { evidence, .. } = event else {
-                panic!("a conclusion")
+                panic!("expected a conclusion")
             };
             evidence.pop();
         });
-        assert!(judged(&run)[0].contains("recorded is another set"));
+        assert!(judged(&run)[0].contains("not the recorded evidence"));
         let mut run = sample::run();
         sample::change(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { policy, .. } = event else {
-                panic!("a conclusion")
+                panic!("expected a conclusion")
             };
             let mut other = Policy::first();
             other.name = "other".to_owned();
@@ -174,7 +175,7 @@ mod tests {
         let mut run = sample::run();
         sample::change(&mut run, sample::conclusion(), |event| {
             let Event::Concluded { inspection, .. } = event else {
-                panic!("a conclusion")
+                panic!("expected a conclusion")
             };
             *inspection = InspectionNo(5000);
         });
@@ -238,7 +239,7 @@ mod tests {
         sample::insert(&mut run, sample::conclusion() as u64, selected);
         let found = judged(&run);
         assert!(
-            found.iter().any(|what| what.contains("otherwise than its inputs give")),
+            found.iter().any(|what| what.contains("inconsistently with its inputs")),
             "{found:?}"
         );
     }

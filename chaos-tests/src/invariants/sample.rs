@@ -95,7 +95,7 @@ pub(crate) fn with_evidence(change_pieces: impl FnOnce(&mut Vec<Piece>)) -> Evid
     let mut run = run();
     change(&mut run, entry("evidence_recorded"), |event| {
         let Event::EvidenceRecorded { evidence, .. } = event else {
-            panic!("this entry records evidence");
+            panic!("expected an evidence entry");
         };
         change_pieces(evidence);
     });
@@ -111,7 +111,7 @@ pub(crate) fn change(run: &mut Evidence, entry: usize, change: impl FnOnce(&mut 
     }
 }
 
-/// Puts an event before an entry of all logs.
+/// Inserts an event before entry `before` in all logs.
 pub(crate) fn insert(run: &mut Evidence, before: u64, event: Event) {
     let before = usize::try_from(before).unwrap();
     let mut leaf = leaf(run, before);
@@ -122,7 +122,7 @@ pub(crate) fn insert(run: &mut Evidence, before: u64, event: Event) {
     }
 }
 
-/// Adds a call after all others.
+/// Appends an operation to the history.
 pub(crate) fn add(run: &mut Evidence, request: Request, told: Told) {
     let last = run.history.operations.last().and_then(|last| last.returned).unwrap();
     let later = |more: u64| Moment {
@@ -163,12 +163,12 @@ pub(crate) fn last_write(run: &Evidence) -> u64 {
     run.logs[&1].len() as u64 - 1
 }
 
-/// The entry of an adjudication, and bytes that say something else.
+/// Returns the adjudication's entry number, and its leaf encoded with a different reason.
 pub(crate) fn changed_adjudication(run: &Evidence) -> (usize, Vec<u8>) {
     let entry = entry("adjudicated");
     let mut leaf = leaf(run, entry);
     let Event::Adjudicated { reason, .. } = &mut leaf.event else {
-        panic!("this entry adjudicates");
+        panic!("expected an adjudication");
     };
     reason.push_str(", they say");
     (entry, leaf.bytes())

@@ -1,5 +1,5 @@
-//! P15: no single person can take a container out of a selection, redraw it or lift its hold. The domain's audit checks this from
-//! the leaves.
+//! P15: no single person can deselect a container, repeat its random draw or lift its hold. The domain's audit checks
+//! this from the leaves.
 
 use portcullis_domain::audit::Promise;
 

@@ -1,24 +1,25 @@
-//! The checker by intervals: each change takes effect as early as it can, and everything must still fit.
+//! A greedy interval checker. It linearizes each change as early as possible and verifies that all operations still
+//! fit.
 //!
-//! The register counts, so the order of the changes is known, and each read belongs between two of them. A change takes effect
-//! after the one before it, after it was invoked, and after every read of the position before it was invoked; the earliest such
-//! moment is best for everything that follows. Linear but for the sorting.
+//! The register is a counter, so the order of the changes is known, and each read falls between two of them. A change
+//! must take effect after the previous change, its own invocation, and the invocation of every read of the previous
+//! position. The earliest such time constrains later operations least. Runs in linear time, apart from sorting.
 
 use std::collections::BTreeMap;
 
 use super::{Act, Operation};
 
-/// What is asked of one position of the register.
+/// The operations that wrote or read one register position.
 #[derive(Default)]
 struct Position<'a> {
     change: Option<&'a Operation>,
     reads: Vec<&'a Operation>,
 }
 
-/// Whether there is an order that respects real time.
+/// Checks that the operations have an order consistent with real time.
 ///
 /// # Errors
-/// The first operation for which there is no moment.
+/// Describes the first operation that cannot be linearized.
 pub fn explain(operations: &[Operation]) -> Result<(), String> {
     let mut positions: BTreeMap<u64, Position<'_>> = BTreeMap::new();
     for operation in operations {
@@ -32,18 +33,18 @@ pub fn explain(operations: &[Operation]) -> Result<(), String> {
             Act::Observe(at) => positions.entry(at).or_default().reads.push(operation),
         }
     }
-    // Nothing is before this moment: the present position was reached then at the earliest.
+    // The earliest time at which the current position can have been reached.
     let mut since = 0;
     let mut reached = 0;
     let mut last_read = 0;
     for (at, position) in positions {
         if at > 0 {
             let change = position.change.filter(|_| at == reached + 1);
-            let change = change.ok_or_else(|| format!("position {at} was seen or reached, and nothing leads there"))?;
+            let change = change.ok_or_else(|| format!("position {at} was seen or reached, but no sequence of changes leads to it"))?;
             since = since.max(change.invoked).max(last_read);
             if change.returned.is_some_and(|returned| returned <= since) {
                 return Err(format!(
-                    "the change to {at} had returned before what must precede it was invoked"
+                    "the change to {at} returned before an operation that must precede it was invoked"
                 ));
             }
             reached = at;
@@ -52,7 +53,7 @@ pub fn explain(operations: &[Operation]) -> Result<(), String> {
         for read in position.reads {
             if read.returned.is_some_and(|returned| returned <= since) {
                 return Err(format!(
-                    "a read that was over at {:?} saw position {at}, which cannot have been reached before {since}",
+                    "a read that returned at {:?} saw position {at}, which cannot have been reached before {since}",
                     read.returned
                 ));
             }

@@ -1,8 +1,8 @@
-//! Is what clients saw of one container explained by one order of changes and reads that respects real time?
+//! Checks that the clients' reads and writes of each container are linearizable.
 //!
-//! The state of a container is the position of its last change in the log: a register that counts 0, 1, 2, ... Answers name
-//! the position, so a change says from where to where it went, and a read says where it was. Two checkers that have nothing in
-//! common judge the same operations; a run counts only if they agree.
+//! A container is modelled as a register whose value, its position, counts its changes in the log: 0, 1, 2, ... Every
+//! response identifies the position that it wrote or read. Two independent checkers examine the same operations, and a
+//! run passes only if they agree.
 
 mod intervals;
 mod register;
@@ -12,36 +12,36 @@ pub use intervals::explain;
 pub use register::{Subject, registers};
 pub use search::is_linearizable;
 
-/// What an operation did or saw.
+/// A write or read of a register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Act {
-    /// Brought the register to this position, from the one before.
+    /// Advanced the register by one, to this position.
     Change(u64),
-    /// Saw the register at this position; 0 is before the first change.
+    /// Read this position. Position 0 precedes the first change.
     Observe(u64),
 }
 
 /// An operation on one register.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Operation {
-    /// When it was invoked. All moments of a register are different, but for those that are not known: 0.
+    /// Logical invocation time, or 0 if unknown. Known times are unique within a register.
     pub invoked: u64,
-    /// When it returned. Without answer it stays open for ever.
+    /// Logical return time. `None` means that the operation is pending forever.
     pub returned: Option<u64>,
-    /// What it did.
+    /// The write or read performed.
     pub act: Act,
 }
 
-/// Both checkers on one register.
+/// Runs both checkers on one register's operations.
 ///
 /// # Errors
-/// Why the operations cannot be explained, or that the checkers do not agree, which is a fault of one of them.
+/// Fails if the operations are not linearizable, or if the checkers disagree, which indicates a bug in a checker.
 pub fn check(operations: &[Operation]) -> Result<(), String> {
     match (explain(operations), is_linearizable(operations)) {
         (Ok(()), true) => Ok(()),
         (Err(why), false) => Err(why),
-        (Ok(()), false) => Err("the searching checker finds no order, the one by intervals does".to_owned()),
-        (Err(why), true) => Err(format!("the searching checker finds an order, but {why}")),
+        (Ok(()), false) => Err("the search checker finds no order, but the interval checker does".to_owned()),
+        (Err(why), true) => Err(format!("the search checker finds an order, but {why}")),
     }
 }
 
@@ -116,7 +116,7 @@ mod tests {
         }
     }
 
-    /// Up to four changes and five reads at drawn moments.
+    /// Generates up to four changes and five reads at random times.
     fn histories() -> impl Strategy<Value = Vec<Operation>> {
         let acts = (1_usize..5, proptest::collection::vec(0_u64..5, 0..6));
         (acts, any::<u64>(), any::<u8>()).prop_map(|((changes, reads), order, open)| {
@@ -124,7 +124,7 @@ mod tests {
                 .map(Act::Change)
                 .chain(reads.into_iter().map(Act::Observe))
                 .collect();
-            // Two moments each, near each other, so that some histories can be explained and some cannot.
+            // Give each operation a start and end time close together, so that only some histories are linearizable.
             let mut moments: Vec<(u64, usize)> = Vec::new();
             let mut state = order;
             for (index, act) in acts.iter().enumerate() {
@@ -185,6 +185,6 @@ mod tests {
                 Err(_) => bad += 1,
             }
         }
-        assert!(good > 50 && bad > 50, "{good} can be explained, {bad} cannot");
+        assert!(good > 50 && bad > 50, "{good} are linearizable, {bad} are not");
     }
 }

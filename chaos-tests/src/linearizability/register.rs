@@ -1,5 +1,5 @@
-//! The registers of a run: for each container, for each inspection, and for the active policy, what the log says changed it and
-//! what clients did to it and saw of it.
+//! Builds a register history for each container, each inspection and the active policy, from the changes in the log and
+//! the clients' operations.
 
 use std::collections::BTreeMap;
 
@@ -14,28 +14,28 @@ use crate::evidence::Record;
 use crate::history::{self, History, Request};
 use crate::write::Told;
 
-/// What a register is about.
+/// The object that a register models.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
     /// A container, over all of its visits.
     Container(EquipmentId),
     /// One visit.
     Inspection(u64),
-    /// The policy that is active.
+    /// The active policy.
     Policy,
 }
 
-/// When the calls under one request id were under way.
+/// The logical time interval in which a change took effect.
 #[derive(Debug, Clone, Copy)]
 struct Window {
     invoked: u64,
     returned: Option<u64>,
 }
 
-/// All registers that somebody read or wrote.
+/// Returns the operations of every register that was read or written.
 ///
 /// # Errors
-/// A read that saw a state of a container that the log does not know.
+/// Fails if a read returned a version that is not in the log.
 pub fn registers(history: &History, record: &Record) -> Result<BTreeMap<Subject, Vec<Operation>>, String> {
     let windows = windows(history);
     let between = Between::of(history, &windows, record.bytes.len());
@@ -59,8 +59,8 @@ pub fn registers(history: &History, record: &Record) -> Result<BTreeMap<Subject,
     Ok(registers)
 }
 
-/// What a read that has to be linearizable saw, and which version of it; none if it was not there. A local read may be old, and a
-/// failed one says nothing.
+/// Returns the subject of a linearizable read and the version it saw, which is `None` if the subject did not exist.
+/// Ignores failed reads, and local reads because they may be stale.
 fn seen(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
     let linearizable = |consistency: pb::Consistency| {
         matches!(consistency, pb::Consistency::Lease | pb::Consistency::Quorum).then_some(())
@@ -96,7 +96,7 @@ fn seen(read: &history::Operation) -> Option<(Subject, Option<u64>)> {
     }
 }
 
-/// The effect of a request lies between the first call under its id and the first answer that says so.
+/// Returns the window of each request id, from its first attempt to its first acknowledgement.
 fn windows(history: &History) -> BTreeMap<(&str, &str), Window> {
     let mut windows: BTreeMap<(&str, &str), Window> = BTreeMap::new();
     for operation in &history.operations {
@@ -122,8 +122,8 @@ fn windows(history: &History) -> BTreeMap<(&str, &str), Window> {
     windows
 }
 
-/// When each entry must have taken effect at the earliest and at the latest, as the log has one order: after everything was
-/// invoked that has an entry before it, and before anything returned that has, or has seen, an entry after it.
+/// Bounds on when each entry took effect, derived from the log's total order. An entry follows the invocation of every
+/// earlier entry's request. It precedes the return of every operation that wrote or observed a later entry.
 struct Between {
     earliest: Vec<u64>,
     latest: Vec<Option<u64>>,
@@ -142,13 +142,13 @@ impl Between {
                 continue;
             };
             let returned = operation.returned.map(|returned| returned.order);
-            // Entries up to this one were there when it returned.
+            // The last entry known to exist when the operation returned.
             let mut there = None;
-            // Entries from this one on were not there at this moment.
+            // The first entry known not to exist yet, and the time at which that was true.
             let mut not_yet = None;
             if let Some(applied) = operation.request.applied(bytes) {
                 there = applied.entry;
-                // Whoever repeats a request is answered with an old entry: what counts is when it was sent first.
+                // A retry returns the original entry, so use the time of the first attempt.
                 let context = operation.request.context();
                 let window = context.and_then(|context| windows.get(&(&*context.source, &*context.request_id)));
                 not_yet = applied
@@ -188,12 +188,12 @@ impl Between {
 type Registers = BTreeMap<Subject, Vec<Operation>>;
 type Versions = BTreeMap<(Subject, u64), u64>;
 
-/// The changes of each register, and the position of each version in it.
+/// Returns each register's changes, and the register position of each version.
 fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &Between) -> (Registers, Versions) {
     let mut registers = Registers::new();
     let mut versions = Versions::new();
     let mut containers = BTreeMap::new();
-    // Whoever asks for a container is told of its last visit; of earlier ones only the readings can still go.
+    // Reading a container returns its latest visit. Earlier visits can change only by having their readings deleted.
     let mut last_visits = BTreeMap::new();
     for (entry, leaf) in &record.leaves {
         if let Event::Announced {
@@ -209,7 +209,7 @@ fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &
             Actor::External { source, request, .. } => windows.get(&(source.as_str(), request.as_str())),
             _ => None,
         };
-        // The cluster changes containers by itself: nobody knows when, but the log has it between others.
+        // The cluster's own changes have no request, so their time is bounded by the neighbouring entries.
         let window = window.copied().unwrap_or_else(|| between.window(*entry));
         let inspections = leaf.event.subjects().inspections.into_iter();
         let (containers, last_visits) = (&containers, &last_visits);
@@ -225,7 +225,7 @@ fn changes(record: &Record, windows: &BTreeMap<(&str, &str), Window>, between: &
             leaf.event,
             Event::Founded { .. } | Event::PolicyActivated { .. } | Event::PolicyAdopted { .. }
         );
-        // An inspection says as of which command it is, a policy by which entry it was activated.
+        // An inspection's version is a command number, while the policy's version is the entry that activated it.
         let policy = activates.then_some((Subject::Policy, *entry));
         for (subject, version) in touched.chain(policy) {
             let register = registers.entry(subject.clone()).or_default();

@@ -1,4 +1,4 @@
-//! The checker by search: Wing and Gong's algorithm with Lowe's memory, as the library todc-utils has it.
+//! A search-based checker: Wing and Gong's algorithm with Lowe's memoization, as implemented by `todc-utils`.
 
 use todc_utils::linearizability::WGLChecker;
 use todc_utils::linearizability::history::{Action, History};
@@ -6,7 +6,7 @@ use todc_utils::specifications::Specification;
 
 use super::{Act, Operation};
 
-/// A register that counts.
+/// The sequential specification of a counter.
 struct Register;
 
 impl Specification for Register {
@@ -26,19 +26,19 @@ impl Specification for Register {
     }
 }
 
-/// Whether the search finds an order that respects real time.
+/// Searches for an order of the operations that is consistent with real time.
 pub fn is_linearizable(operations: &[Operation]) -> bool {
     if operations.is_empty() {
         return true;
     }
-    // What never returned returns after everything else: it may have happened at any time.
+    // A pending operation may take effect at any time, so treat it as returning last.
     let end = u64::MAX;
     let mut actions: Vec<(u64, bool, usize)> = Vec::with_capacity(operations.len() * 2);
     for (index, operation) in operations.iter().enumerate() {
         actions.push((operation.invoked, false, index));
         actions.push((operation.returned.unwrap_or(end), true, index));
     }
-    // Of moments that are not known, calls come before everything and answers after everything.
+    // Unknown invocation times sort first, and unknown return times sort last.
     actions.sort_unstable();
     let actions = actions.into_iter().map(|(_, is_answer, index)| {
         let act = operations[index].act;

@@ -1,4 +1,4 @@
-//! How faults are done, proven, undone, and proven undone.
+//! Injects and reverts faults, and verifies that both steps took effect.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,38 +17,38 @@ use super::{clock, disk};
 use crate::cluster::Cluster;
 use crate::disk::{Loss, Trouble};
 
-/// What faults are done to.
+/// The cluster and network into which faults are injected.
 pub struct Arena {
     /// The nodes.
     pub cluster: Cluster,
-    /// Their network.
+    /// The network that connects the nodes.
     pub network: Arc<Network>,
-    /// No step takes longer.
+    /// Timeout for each step.
     pub within: Duration,
 }
 
-/// Who is who, before anything is done.
+/// The nodes' roles before a fault is injected.
 #[derive(Debug, Clone)]
 pub struct Scene {
-    /// Who leads.
+    /// The leader's node id.
     pub leader: u64,
-    /// The others.
+    /// The ids of all other nodes.
     pub followers: Vec<u64>,
 }
 
-/// A fault in force.
+/// A fault that has been injected.
 #[derive(Debug)]
 pub struct Active {
-    /// Which.
+    /// The kind of fault.
     pub fault: Fault,
-    /// The nodes that it is done to.
+    /// The affected nodes.
     pub victims: Vec<u64>,
-    /// What proves that it is in force.
+    /// The observation that confirms the fault took effect, or why it could not be confirmed.
     pub proof: anyhow::Result<String>,
     undo: Undo,
 }
 
-/// What has to be done to end a fault.
+/// The action that reverts a fault.
 #[derive(Debug)]
 enum Undo {
     /// The fault has ended by itself.
@@ -63,16 +63,16 @@ enum Undo {
     RightClock,
 }
 
-/// A fault that has been ended, before that is proven.
+/// A fault whose reversal has been carried out but not yet verified.
 #[derive(Debug)]
 pub struct Ended {
-    /// Which.
+    /// The kind of fault.
     pub fault: Fault,
-    /// The nodes that it was done to.
+    /// The affected nodes.
     pub victims: Vec<u64>,
-    /// What proves that it was in force.
+    /// The observation that confirms the fault took effect, or why it could not be confirmed.
     pub proof: anyhow::Result<String>,
-    /// What was found while ending it.
+    /// An observation made while reverting the fault.
     said: Option<String>,
     check: Check,
 }
@@ -87,20 +87,20 @@ enum Check {
 }
 
 impl Arena {
-    /// Who is who now.
+    /// Returns the current leader and followers.
     ///
     /// # Errors
-    /// If there is no leader in time.
+    /// Fails if no leader is elected in time.
     pub async fn scene(&self) -> anyhow::Result<Scene> {
         let leader = self.cluster.leader(self.within).await?;
         let followers = self.cluster.ids().into_iter().filter(|id| *id != leader).collect();
         Ok(Scene { leader, followers })
     }
 
-    /// Does a fault, and waits until it is proven in force.
+    /// Injects a fault and waits for confirmation that it took effect.
     ///
     /// # Errors
-    /// If it cannot be done. That it cannot be proven is no error but in the result.
+    /// Fails if the fault cannot be injected. A failed confirmation is instead returned in the `proof` field.
     pub async fn inject(&mut self, fault: Fault, scene: &Scene, rng: &mut ChaCha8Rng) -> anyhow::Result<Active> {
         let leader = scene.leader;
         let follower = *scene
@@ -161,7 +161,7 @@ impl Arena {
                 (vec![either], proof, Undo::RightClock)
             }
             Fault::SlowLink => {
-                // One that has something to send.
+                // Pick a running node, so that there is traffic to throttle.
                 let either = if cluster.node(either).pid().is_some() {
                     either
                 } else {
@@ -199,10 +199,10 @@ impl Arena {
         })
     }
 
-    /// Ends a fault. That it has ended is to be proven afterwards, so that recovery is timed from here.
+    /// Reverts a fault. Verification is a separate step, so that recovery can be timed from this point.
     ///
     /// # Errors
-    /// If it cannot be ended.
+    /// Fails if the fault cannot be reverted.
     pub async fn revert(&mut self, active: Active) -> anyhow::Result<Ended> {
         let Active {
             fault,
@@ -228,13 +228,13 @@ impl Arena {
             }
             Undo::Lift(rules) => {
                 let met = network::met(&self.network, &rules).await?;
-                said = Some(format!("packets that met the rules until the end, by node: {met:?}"));
+                said = Some(format!("total packets matched by the rules, by node: {met:?}"));
                 network::lift(&self.network, &rules).await?;
                 Check::NoRules(rules)
             }
             Undo::Still(flapping) => {
                 let (rules, times, packets) = flapping.end().await?;
-                let text = format!("cut off {times} times; packets that met the rules: {packets}");
+                let text = format!("partitioned {times} times; packets matched by the rules: {packets}");
                 proof = match packets {
                     0 => Err(anyhow::anyhow!(text)),
                     _ => Ok(text),
@@ -269,10 +269,10 @@ impl Arena {
         })
     }
 
-    /// Proves that a fault has ended.
+    /// Verifies that a fault is no longer in effect, and describes the observations.
     ///
     /// # Errors
-    /// If it has not.
+    /// Fails if the fault is still in effect.
     pub async fn reverted(&self, ended: &Ended) -> anyhow::Result<String> {
         let mut proofs: Vec<String> = ended.said.iter().cloned().collect();
         match &ended.check {
@@ -302,7 +302,7 @@ fn addresses(ids: &[u64]) -> anyhow::Result<Vec<std::net::Ipv4Addr>> {
     ids.iter().map(|id| address(*id)).collect()
 }
 
-/// The rules of faults that are nothing but rules.
+/// Returns the packet filter rules for a fault that consists only of such rules.
 fn rules(fault: Fault, scene: &Scene, follower: u64, either: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<Rules> {
     let all: Vec<u64> = std::iter::once(scene.leader)
         .chain(scene.followers.iter().copied())
@@ -343,7 +343,7 @@ fn rules(fault: Fault, scene: &Scene, follower: u64, either: u64, rng: &mut ChaC
         Fault::Loss => at_all(&|id| from_others(id, Fate::SomeLost(20))),
         Fault::Reset => at_all(&|id| from_others(id, Fate::SomeReset(2))),
         Fault::AnswersLost => at_all(&|_| Ok(vec![network::lost(Way::Leaving, clients())])),
-        other => anyhow::bail!("{} is more than rules", other.name()),
+        other => anyhow::bail!("{} is not a packet filter fault", other.name()),
     }
 }
 

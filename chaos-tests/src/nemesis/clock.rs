@@ -1,4 +1,4 @@
-//! What is done to clocks: a node is started with one that is wrong, by Debian's libfaketime.
+//! Clock skew faults, injected by restarting a node under libfaketime.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -10,13 +10,13 @@ use portcullis_proto::v1 as pb;
 use crate::cluster::Cluster;
 use crate::wait::eventually;
 
-/// A clock may be so far from what it should show: the answer takes time on its way.
+/// Allows for RPC latency when measuring skew.
 const SLACK_MS: i64 = 1_000;
 
-/// The library that gives a process another clock.
+/// Locates the libfaketime shared library.
 ///
 /// # Errors
-/// If it is not here; says how it is had.
+/// Fails with installation instructions if the library is missing.
 pub fn library() -> anyhow::Result<PathBuf> {
     let folders = std::fs::read_dir("/usr/lib").into_iter().flatten().flatten();
     let folders = folders.map(|entry| entry.path().join("faketime"));
@@ -24,14 +24,13 @@ pub fn library() -> anyhow::Result<PathBuf> {
         .chain([PathBuf::from("/usr/lib/faketime")])
         .map(|folder| folder.join("libfaketimeMT.so.1"))
         .find(|file| file.is_file())
-        .context("clocks cannot be set wrong without libfaketime (Debian, Ubuntu: apt-get install libfaketime)")
+        .context("clock skew faults require libfaketime (Debian, Ubuntu: apt-get install libfaketime)")
 }
 
-/// Stops a node as an operator would, and starts it with a clock that is so many milliseconds ahead, or behind if negative;
-/// right again for 0.
+/// Gracefully restarts a node with its clock `ahead_ms` ahead, or behind if negative. Zero restores the correct time.
 ///
 /// # Errors
-/// If it does not stop in good order or cannot be started.
+/// Fails if the node does not shut down cleanly or cannot be started.
 pub async fn set(cluster: &mut Cluster, id: u64, ahead_ms: i64, within: Duration) -> anyhow::Result<()> {
     let environment = match ahead_ms {
         0 => BTreeMap::new(),
@@ -48,24 +47,24 @@ fn environment(library: &Path, ahead_ms: i64) -> BTreeMap<String, String> {
     BTreeMap::from([
         ("LD_PRELOAD".to_owned(), library.display().to_string()),
         ("FAKETIME".to_owned(), format!("{seconds:+}")),
-        // Only the clock on the wall is wrong; time passes as it does.
+        // Skew only the wall clock, not the monotonic clock.
         ("FAKETIME_DONT_FAKE_MONOTONIC".to_owned(), "1".to_owned()),
         ("DONT_FAKE_MONOTONIC".to_owned(), "1".to_owned()),
     ])
 }
 
-/// Waits until a node shows a time that is so many milliseconds ahead of another node's, on the real clock.
+/// Waits until the node's wall clock is `ahead_ms` ahead of another node's.
 ///
 /// # Errors
-/// If it does not in time.
+/// Fails if the skew is not observed within `timeout`.
 pub async fn shows(cluster: &Cluster, id: u64, ahead_ms: i64, within: Duration) -> anyhow::Result<String> {
     let node = cluster
         .nodes
         .get(&id)
         .with_context(|| format!("there is no node {id}"))?;
     let other = cluster.nodes.values().find(|node| node.id != id);
-    let other = other.context("a clock is compared with another node's")?;
-    eventually("the node shows the time that it was given", within, async || {
+    let other = other.context("measuring skew requires a second node")?;
+    eventually("the node reports the injected skew", within, async || {
         let (status, right) = (node.status().await?, other.status().await?);
         let is = ahead(&status, &right);
         match (is - ahead_ms).abs() <= SLACK_MS {
@@ -76,7 +75,8 @@ pub async fn shows(cluster: &Cluster, id: u64, ahead_ms: i64, within: Duration) 
     .await
 }
 
-/// How far a node's real clock is ahead of the other's, milliseconds. The port's clock may run faster than the real one.
+/// Returns how far a node's wall clock is ahead of `other`'s, in milliseconds. Corrects for the port's clock running
+/// faster than real time.
 fn ahead(status: &pb::GetStatusResponse, other: &pb::GetStatusResponse) -> i64 {
     let port = |status: &pb::GetStatusResponse| i64::try_from(status.port_time_ms).unwrap_or(i64::MAX);
     let speed = i64::from(status.port_speed_permille.max(1));

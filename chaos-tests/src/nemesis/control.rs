@@ -1,5 +1,5 @@
-//! The control: the leader is killed again and again, on ours and on etcd, in the same network, by the same schedule, timed by
-//! the same client: from SIGKILL until the next put that was sent afterwards is accepted.
+//! A control experiment that compares failover time with etcd. Each system's leader is killed repeatedly, using the
+//! same network, schedule and client. Failover time runs from SIGKILL until a subsequent put is accepted.
 
 use std::fmt;
 use std::path::Path;
@@ -20,24 +20,22 @@ use crate::campaign::report::Times;
 use crate::checker::Checker;
 use crate::write::{self, Told};
 
-/// A put that has no answer after this time is given up, and another node is asked.
+/// After this time, a put is abandoned and the next node is tried.
 const TRY: Duration = Duration::from_millis(200);
-/// Between two tries that failed.
 const PAUSE: Duration = Duration::from_millis(10);
-/// Tries under way at the same time.
 const AT_ONCE: u64 = 4;
-/// Timers of ours for this: those that a node has by default.
+/// The comparison uses the Raft timers that a Portcullis node has by default.
 const OUR_TIMERS: [(&str, u32); 3] = [
     ("raft.heartbeat_ms", 30),
     ("raft.election_min_ms", 100),
     ("raft.election_max_ms", 150),
 ];
-/// How long puts were not accepted after the leader was killed.
+/// Times from killing the leader to the next accepted put.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Control {
-    /// Ours.
+    /// Failover times of Portcullis.
     pub ours: Times,
-    /// etcd.
+    /// Failover times of etcd.
     pub etcd: Times,
     /// Why etcd was not measured.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -65,10 +63,10 @@ impl fmt::Display for Control {
     }
 }
 
-/// Kills and times.
+/// Measures failover on Portcullis and, if it is installed, on etcd.
 ///
 /// # Errors
-/// If one of the two does not accept puts in time.
+/// Fails if either system does not accept a put in time.
 pub(super) async fn run(arena: &mut Arena, checker: &Checker, dir: &Path, plan: &Plan) -> anyhow::Result<Control> {
     let mut control = Control::default();
     if plan.control_kills == 0 {
@@ -82,10 +80,10 @@ pub(super) async fn run(arena: &mut Arena, checker: &Checker, dir: &Path, plan: 
         node.start()?;
     }
     arena.cluster.agree(plan.within).await?;
-    control.ours = ours(arena, checker, plan).await.context("ours")?;
+    control.ours = ours(arena, checker, plan).await.context("portcullis")?;
     match etcd::program() {
         Ok(program) => {
-            // Not beside it: both get the whole machine.
+            // Stop Portcullis first, so that each system has the whole machine.
             arena.cluster.stop().await;
             let started = Etcd::start(&program, arena.network.seats(), dir).await;
             control.etcd = etcd(started.context("starting etcd")?, plan).await.context("etcd")?;
@@ -99,7 +97,7 @@ pub(super) async fn run(arena: &mut Arena, checker: &Checker, dir: &Path, plan: 
     Ok(control)
 }
 
-/// The schedule of both: how long all is well before each kill.
+/// Returns the delay before each kill, which is the same for both systems.
 fn calm(plan: &Plan) -> impl Iterator<Item = Duration> + use<> {
     let mut rng = ChaCha8Rng::seed_from_u64(plan.seed);
     (0..plan.control_kills).map(move |_| Duration::from_millis(rng.random_range(100..500)))
@@ -131,7 +129,6 @@ async fn ours(arena: &mut Arena, checker: &Checker, plan: &Plan) -> anyhow::Resu
     Ok(Times::new(times.into_iter()))
 }
 
-/// The same on etcd.
 async fn etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
     let nodes = etcd.channels();
     let put = async |turn: u64| {
@@ -153,7 +150,7 @@ async fn etcd(mut etcd: Etcd, plan: &Plan) -> anyhow::Result<Times> {
     Ok(Times::new(times.into_iter()))
 }
 
-/// Returns when a put is accepted. The tries that are still under way are given up.
+/// Retries until a put is accepted, then cancels the attempts still in flight.
 async fn accepted(put: &impl AsyncFn(u64) -> bool, within: Duration) -> anyhow::Result<()> {
     let mut tries = FuturesUnordered::new();
     let attempt = async |turn: u64| {

@@ -1,4 +1,4 @@
-//! What is done to disks: they are full, fail to sync, are slow, or lose their power with the machine.
+//! Disk faults: no space, failing syncs, slow syncs and power loss.
 
 use std::time::Duration;
 
@@ -9,28 +9,28 @@ use crate::cluster::{Cluster, Node};
 use crate::disk::{Loss, Met, PowerDisk, Trouble};
 use crate::wait::eventually;
 
-/// A node under load syncs and writes all the time.
+/// Time allowed for a node to hit a fault. Under load it writes and syncs constantly.
 const MET_WITHIN: Duration = Duration::from_secs(15);
-/// Longest time from a failed write to the end of the process.
+/// Time allowed for a node to exit after a failed write.
 const ENDS_WITHIN: Duration = Duration::from_secs(30);
 
 fn disk(cluster: &Cluster, id: u64) -> anyhow::Result<&PowerDisk> {
     let disk = cluster.nodes.get(&id).and_then(Node::disk);
-    disk.with_context(|| format!("node {id} has no disk of ours"))
+    disk.with_context(|| format!("node {id} has no fault-injecting disk"))
 }
 
-/// Something is wrong with a node's disk from now on. Waits until the node has met it, and until it has ended itself if what
-/// it met is no reason to go on.
+/// Injects a disk fault and waits until the node hits it. For a full disk or failing syncs, also waits until the node
+/// exits.
 ///
 /// # Errors
-/// If the node does not meet it in time, or goes on after a write or sync of its log has failed.
+/// Fails if the node does not hit the fault in time, or continues running after a failed log write or sync.
 pub async fn trouble(cluster: &mut Cluster, id: u64, trouble: Trouble) -> anyhow::Result<String> {
     let met = meet(cluster, id, trouble).await?;
     match trouble {
         Trouble::None | Trouble::SyncSlow(_) => Ok(met),
         Trouble::Full | Trouble::SyncFails => {
             let status = cluster.node(id).ends(ENDS_WITHIN).await.with_context(|| met.clone())?;
-            Ok(format!("{met}, which then ended itself ({status})"))
+            Ok(format!("{met}, which then exited ({status})"))
         }
     }
 }
@@ -45,19 +45,19 @@ async fn meet(cluster: &Cluster, id: u64, trouble: Trouble) -> anyhow::Result<St
         Trouble::SyncFails => met.failed_syncs,
         Trouble::SyncSlow(_) => met.slow_syncs,
     };
-    eventually("the node meets the trouble of its disk", MET_WITHIN, async || {
+    eventually("the node hits the disk fault", MET_WITHIN, async || {
         match count(disk.met()) - count(before) {
-            0 => Err(format!("{trouble:?} was met by nothing")),
-            times => Ok(format!("{trouble:?} was met {times} times by node {id}")),
+            0 => Err(format!("{trouble:?} was never hit")),
+            times => Ok(format!("{trouble:?} was hit {times} times by node {id}")),
         }
     })
     .await
 }
 
-/// The disk is well again, and its node is started if it has ended itself.
+/// Clears the disk fault and restarts the node if it has exited.
 ///
 /// # Errors
-/// If the process cannot be started.
+/// Fails if the process cannot be started.
 pub fn well(cluster: &mut Cluster, id: u64) -> anyhow::Result<()> {
     disk(cluster, id)?.trouble(Trouble::None);
     let node = cluster.node(id);
@@ -67,14 +67,14 @@ pub fn well(cluster: &mut Cluster, id: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Power fails for these nodes at once: their processes are killed, and their disks keep what `loss` leaves.
+/// Simulates a simultaneous power loss: kills these nodes and discards their unsynced writes according to `loss`.
 ///
 /// # Errors
-/// If a process cannot be killed or a disk not be mounted again.
+/// Fails if a process cannot be killed or a disk cannot be remounted.
 pub async fn lose_power(cluster: &mut Cluster, ids: &[u64], loss: Loss, rng: &mut impl Rng) -> anyhow::Result<String> {
     let processes = super::process::processes(cluster, ids)?;
     cluster.lose_power(ids, loss, rng).await?;
     Ok(format!(
-        "gone with what was not synced ({loss:?}), by node: {processes:?}"
+        "killed with loss of unsynced writes ({loss:?}), pids by node: {processes:?}"
     ))
 }

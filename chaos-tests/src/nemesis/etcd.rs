@@ -1,4 +1,4 @@
-//! etcd as real processes in the places of our nodes.
+//! Runs an etcd cluster in the network namespaces of the Portcullis nodes.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -21,15 +21,15 @@ use super::sandbox;
 use crate::cluster::{Seat, command_in};
 use crate::wait::eventually;
 
-/// Longest time of a status call.
 const STATUS: Duration = Duration::from_secs(1);
-/// Timers of etcd, milliseconds: as near to those of ours as its rule lets, that an election takes at least five heartbeats.
+/// In milliseconds. As close to the Portcullis timers as etcd allows: its election timeout must be at least five
+/// heartbeats.
 const ETCD_TIMERS: [(&str, u32); 2] = [("--heartbeat-interval", 30), ("--election-timeout", 150)];
 
-/// The program.
+/// Locates the `etcd` binary in `PATH`.
 ///
 /// # Errors
-/// Says how it is had.
+/// Fails with installation instructions if etcd is missing.
 pub(super) fn program() -> anyhow::Result<PathBuf> {
     std::env::var_os("PATH")
         .into_iter()
@@ -39,7 +39,7 @@ pub(super) fn program() -> anyhow::Result<PathBuf> {
         .context("there is no etcd on this machine (Debian, Ubuntu: apt-get install etcd-server)")
 }
 
-/// Puts a value of about the length that is announced to ours.
+/// Writes a value about the size of a Portcullis announcement.
 pub(super) async fn put(channel: Channel, key: String) -> Result<(), Status> {
     let put = Put {
         key: key.into_bytes(),
@@ -50,7 +50,7 @@ pub(super) async fn put(channel: Channel, key: String) -> Result<(), Status> {
         .map(drop)
 }
 
-/// A cluster of etcd in the places of our nodes.
+/// A running etcd cluster.
 pub(super) struct Etcd {
     members: BTreeMap<u64, Member>,
 }
@@ -67,7 +67,7 @@ pub(super) struct Member {
 impl Etcd {
     /// Starts a new cluster.
     pub(super) async fn start(program: &Path, seats: &BTreeMap<u64, Seat>, dir: &Path) -> anyhow::Result<Self> {
-        // In memory, as the disks of our nodes are.
+        // Store the data in memory, like the Portcullis nodes' disks.
         let memory = sandbox::memory(&dir.join("etcd"))?;
         let url = |ip: Ipv4Addr, port: u16| format!("http://{ip}:{port}");
         let mut all = Vec::new();
@@ -110,7 +110,6 @@ impl Etcd {
         self.members.values().map(|member| member.channel.clone()).collect()
     }
 
-    /// Ends all members.
     pub(super) async fn end(&mut self) -> anyhow::Result<()> {
         for member in self.members.values_mut() {
             member.kill().await?;
@@ -118,16 +117,15 @@ impl Etcd {
         Ok(())
     }
 
-    /// A member.
     pub(super) fn member(&mut self, id: u64) -> anyhow::Result<&mut Member> {
         self.members
             .get_mut(&id)
             .with_context(|| format!("there is no member {id}"))
     }
 
-    /// Waits until all members know the same leader.
+    /// Waits until all members report the same leader, and returns its id.
     pub(super) async fn leader(&self, within: Duration) -> anyhow::Result<u64> {
-        eventually("all members of etcd know the leader", within, async || {
+        eventually("all etcd members agree on the leader", within, async || {
             let mut found = None;
             let mut leaders = Vec::new();
             for (id, member) in &self.members {
@@ -137,7 +135,7 @@ impl Etcd {
                     "/etcdserverpb.Maintenance/Status",
                 );
                 let status = tokio::time::timeout(STATUS, status).await;
-                let status = status.map_err(|_| format!("member {id} does not answer"))?;
+                let status = status.map_err(|_| format!("member {id} timed out"))?;
                 let status = status.map_err(|status| format!("member {id}: {status}"))?;
                 let me = status.header.unwrap_or_default().member_id;
                 if status.leader == me && me != 0 {
@@ -147,7 +145,7 @@ impl Etcd {
             }
             match (found, leaders.windows(2).all(|pair| pair[0] == pair[1])) {
                 (Some(leader), true) => Ok(leader),
-                _ => Err(format!("they say {leaders:?}")),
+                _ => Err(format!("reported leaders: {leaders:?}")),
             }
         })
         .await
@@ -158,7 +156,7 @@ impl Etcd {
                 .map(|member| std::fs::read_to_string(&member.log).unwrap_or_default());
             let ends = logs.map(|log| log.lines().rev().take(3).collect::<Vec<_>>().join("\n"));
             format!(
-                "the ends of their logs, backwards:\n{}",
+                "the members' last log lines, newest first:\n{}",
                 ends.collect::<Vec<_>>().join("\n")
             )
         })
@@ -179,7 +177,7 @@ impl Member {
         Ok(())
     }
 
-    /// SIGKILL, and waits until the process is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub(super) async fn kill(&mut self) -> anyhow::Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill().await.context("killing a member of etcd")?;
@@ -188,7 +186,7 @@ impl Member {
     }
 }
 
-/// What is used of etcd's public API (etcd 3.4, rpc.proto), with its numbers.
+/// This and the following messages are a subset of etcd 3.4's `rpc.proto`, with the same field numbers.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Put {
     #[prost(bytes = "vec", tag = "1")]

@@ -1,4 +1,4 @@
-//! The faults: what there is.
+//! The catalogue of nemesis faults.
 
 use std::ops::Range;
 
@@ -6,19 +6,19 @@ use serde::{Deserialize, Serialize};
 
 use super::clock;
 
-/// What a fault is done to. Faults of two parts can be in force at the same time.
+/// The part of the system that a fault targets. Faults on different parts can be active at the same time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
     /// Packets between nodes, and between nodes and clients.
     Network,
-    /// Processes, disks and clocks: each of these may end the process.
+    /// Processes, disks and clocks. They are grouped because a fault in any of them may terminate the process.
     Node,
 }
 
-/// What is done.
+/// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[allow(missing_docs, reason = "`about` says what each one is")]
+#[allow(missing_docs, reason = "`about` describes each variant")]
 pub enum Fault {
     KillLeader,
     KillFollower,
@@ -48,7 +48,7 @@ pub enum Fault {
     ClockBehind,
 }
 
-/// All of them.
+/// Every kind of fault.
 pub const ALL: [Fault; 26] = [
     Fault::KillLeader,
     Fault::KillFollower,
@@ -79,7 +79,7 @@ pub const ALL: [Fault; 26] = [
 ];
 
 impl Fault {
-    /// Its name, as on the command line.
+    /// Returns the name used on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::KillLeader => "kill-leader",
@@ -111,48 +111,48 @@ impl Fault {
         }
     }
 
-    /// What it is.
+    /// Returns a one-line description.
     pub fn about(self) -> &'static str {
         match self {
             Self::KillLeader => "SIGKILL for the leader",
             Self::KillFollower => "SIGKILL for a follower",
             Self::KillMajority => "SIGKILL for the leader and as many others as it takes to leave a minority",
-            Self::KillAll => "SIGKILL for all at once",
-            Self::PauseShort => "the leader stands (SIGSTOP) for less than an election takes",
-            Self::PauseLong => "the leader stands for several elections, then goes on as if it still led",
-            Self::Starve => "the leader runs for 10 ms at a time and then waits for 30 to 120",
+            Self::KillAll => "SIGKILL for all nodes at once",
+            Self::PauseShort => "the leader is paused (SIGSTOP) for less than the election timeout",
+            Self::PauseLong => "the leader is paused for several election timeouts, then resumes as a stale leader",
+            Self::Starve => "the leader runs for 10 ms at a time and then is paused for 30 to 120 ms",
             Self::RestartStorm => "a node is killed and started five times within two seconds",
-            Self::RollingRestart => "all nodes are stopped and started in good order, one after the other",
-            Self::IsolateLeader => "the leader and the others do not hear each other; clients reach all of them",
-            Self::Unreachable => "nothing reaches a node or leaves it, neither other nodes nor clients",
-            Self::Apart => "no two nodes hear each other; clients reach all of them",
-            Self::OneWay => "a node hears the others and they do not hear it, or the other way round",
-            Self::Bridge => "the leader and one follower do not hear each other; the rest hears both",
-            Self::Flapping => "the leader is cut off and back again, every 0.1 to 1 s",
+            Self::RollingRestart => "all nodes restart gracefully, one at a time",
+            Self::IsolateLeader => "the leader is partitioned from the other nodes; clients reach all nodes",
+            Self::Unreachable => "a node is partitioned from all other nodes and from clients",
+            Self::Apart => "all nodes are partitioned from each other; clients reach all nodes",
+            Self::OneWay => "a node can receive from the other nodes but not send to them, or vice versa",
+            Self::Bridge => "the leader and one follower are partitioned; the other nodes reach both",
+            Self::Flapping => "the leader is isolated and reconnected every 0.1 to 1 s",
             Self::Loss => "a fifth of all packets between nodes is lost",
             Self::Reset => "one in fifty packets between nodes resets its connection",
-            Self::SlowLink => "all that a node sends goes through 200 kbit/s",
-            Self::AnswersLost => "requests of clients reach the nodes, answers do not come back",
-            Self::DiskFull => "there is no room on a node's disk",
+            Self::SlowLink => "a node's outbound bandwidth is limited to 200 kbit/s",
+            Self::AnswersLost => "client requests reach the nodes, but the responses are dropped",
+            Self::DiskFull => "a node's disk is full",
             Self::SyncFails => "every sync of a node's disk fails with EIO",
             Self::SyncSlow => "every sync of the leader's disk takes 0.3 s longer",
-            Self::PowerLoss => "one node or all lose their power, and what was not synced",
-            Self::TornPowerLoss => "the same, and a random part of what was not synced is kept",
+            Self::PowerLoss => "one or all nodes lose power and their unsynced writes",
+            Self::TornPowerLoss => "like power-loss, but a random subset of unsynced writes survives",
             Self::ClockAhead => "a node's clock is 10 s ahead",
             Self::ClockBehind => "a node's clock is 10 s behind",
         }
     }
 
-    /// The fault of this name.
+    /// Parses a fault name.
     ///
     /// # Errors
-    /// If there is none; names those that there are.
+    /// Fails with a list of the valid names if `name` is unknown.
     pub fn of_name(name: &str) -> Result<Self, String> {
         let found = ALL.into_iter().find(|fault| fault.name() == name);
-        found.ok_or_else(|| format!("no such fault; there are {}", ALL.map(Self::name).join(", ")))
+        found.ok_or_else(|| format!("no such fault; valid names: {}", ALL.map(Self::name).join(", ")))
     }
 
-    /// What it is done to.
+    /// Returns the part of the system that this fault targets.
     pub fn part(self) -> Part {
         match self {
             Self::IsolateLeader
@@ -169,13 +169,13 @@ impl Fault {
         }
     }
 
-    /// No node has a quorum while it is in force.
+    /// Returns whether this fault leaves the cluster without a quorum.
     pub fn no_quorum(self) -> bool {
         matches!(self, Self::KillMajority | Self::KillAll | Self::Apart)
     }
 
-    /// No write that is sent while it is in force can be acknowledged: there is no quorum, or no way back to the client. That
-    /// one was is either a broken promise or a fault that was not done.
+    /// Returns whether no write sent during this fault can be acknowledged, because the quorum or the responses are
+    /// lost. An acknowledgement then indicates an invariant violation or a failed injection.
     pub fn silences(self) -> bool {
         matches!(
             self,
@@ -183,8 +183,8 @@ impl Fault {
         )
     }
 
-    /// It is met only by a node that writes, or seen only at one that answers; so it comes before others that may keep the
-    /// node from it.
+    /// Returns whether this fault must be injected first in a pair. It can be confirmed only on a node that is writing
+    /// or responding, which the other fault might prevent.
     pub fn comes_first(self) -> bool {
         matches!(
             self,
@@ -192,14 +192,15 @@ impl Fault {
         )
     }
 
-    /// Both can be in force at the same time and be proven: a rolling restart goes on when a node answers.
+    /// Returns whether both faults can be active and confirmed at the same time. A rolling restart needs each node's
+    /// response before it proceeds.
     pub fn goes_with(self, other: Self) -> bool {
         let hides = |fault| matches!(fault, Self::Unreachable | Self::AnswersLost);
         let rolls = |fault| fault == Self::RollingRestart;
         self.part() != other.part() && !(hides(self) && rolls(other)) && !(rolls(self) && hides(other))
     }
 
-    /// Why it cannot be done here, or `None` if it can.
+    /// Returns the reason why this fault cannot be injected on this machine, or `None` if it can.
     pub fn unusable(self) -> Option<String> {
         match self {
             Self::ClockAhead | Self::ClockBehind => clock::library().err().map(|error| error.to_string()),
@@ -207,13 +208,13 @@ impl Fault {
         }
     }
 
-    /// How long it lasts, milliseconds.
+    /// Returns the range of this fault's duration, in milliseconds.
     pub fn lasts_ms(self) -> Range<u64> {
         match self {
-            // Elections are called after 250 ms at the earliest.
+            // Shorter than the minimum election timeout of 250 ms.
             Self::PauseShort => 80..150,
             Self::RestartStorm | Self::RollingRestart => 0..1,
-            // Long enough for everybody to know.
+            // Long enough for every node to detect the loss of quorum.
             Self::KillMajority | Self::Apart => 3500..6000,
             Self::Flapping | Self::Loss | Self::Reset | Self::SlowLink => 3000..6000,
             _ => 1000..4000,

@@ -1,7 +1,8 @@
-//! The nemesis: real node processes, each in a network namespace of its own, hurt in every way that this machine can.
+//! The nemesis injects process, network, disk and clock faults into real node processes, each in its own network
+//! namespace.
 //!
-//! Everything lives in a sandbox of namespaces for processes, mounts and network that the kernel takes down when its first
-//! process ends. Each fault is proven injected and proven reverted; what cannot be proven does not count.
+//! A run takes place in a sandbox of PID, mount and network namespaces, which the kernel destroys when the sandbox's
+//! first process exits. A fault counts only if both its injection and its reversal are confirmed.
 
 pub mod arena;
 pub mod clock;

@@ -1,8 +1,7 @@
-//! A network of the run's own: a bridge in the sandbox, and for each node a namespace that hangs on it by one cable.
+//! A private network for one run: a bridge in the sandbox, and one namespace per node, attached by a veth pair.
 //!
-//! Nodes listen on loopback addresses only, until there is TLS, and that stays so: the addresses on this network are from
-//! 127.0.0.0/8, which a kernel that is told to (`route_localnet`) carries over a cable as well. No packet with such an
-//! address leaves a machine.
+//! Without TLS, nodes listen only on loopback addresses. This network therefore uses addresses from 127.0.0.0/8 and
+//! enables `route_localnet`, so that the kernel routes them over the veth pairs. Such packets never leave the machine.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -16,41 +15,41 @@ use tokio::io::AsyncWriteExt as _;
 use super::sandbox;
 use crate::cluster::{Seat, command_in};
 
-/// The network of the nodes; the last number is the node's.
+/// The first three octets of every address. A node's last octet is its id.
 const NET: [u8; 3] = [127, 77, 0];
-/// The last number of the clients' address.
+/// The last octet of the clients' address.
 const CLIENTS: u8 = 200;
-/// Every node listens there, at its own address.
+/// The port on which every node listens.
 const PORT: u16 = 7401;
-/// No tool takes longer.
+/// Timeout for external commands such as `ip` and `nft`.
 const TOOL_WITHIN: Duration = Duration::from_secs(10);
 
-/// The network.
+/// The bridged network namespaces of the nodes.
 #[derive(Debug)]
 pub struct Network {
     seats: BTreeMap<u64, Seat>,
 }
 
-/// A node's address.
+/// Returns a node's IP address.
 ///
 /// # Errors
-/// If the network has no such place.
+/// Fails if the node id is out of range.
 pub fn address(node: u64) -> anyhow::Result<Ipv4Addr> {
     let last = u8::try_from(node).ok().filter(|last| (1..CLIENTS).contains(last));
-    let last = last.with_context(|| format!("the network has places for nodes 1 to {}", CLIENTS - 1))?;
+    let last = last.with_context(|| format!("the network has addresses for nodes 1 to {}", CLIENTS - 1))?;
     Ok(Ipv4Addr::new(NET[0], NET[1], NET[2], last))
 }
 
-/// The address that clients come from.
+/// Returns the clients' source address.
 pub fn clients() -> Ipv4Addr {
     Ipv4Addr::new(NET[0], NET[1], NET[2], CLIENTS)
 }
 
 impl Network {
-    /// Makes the bridge in this process's namespace, which must be the sandbox's, and the nodes' namespaces under `dir`.
+    /// Creates the bridge in the current namespace, which must be the sandbox's, and the nodes' namespaces under `dir`.
     ///
     /// # Errors
-    /// If a tool fails; says which and with what.
+    /// Fails if an external command fails. The error includes the command and its input.
     pub async fn make(dir: &Path, nodes: u64) -> anyhow::Result<Self> {
         let folder = sandbox::memory(&dir.join("namespaces"))?;
         attach(
@@ -72,7 +71,7 @@ impl Network {
                 .status()
                 .await;
             if !made.context("running unshare")?.success() {
-                bail!("no network namespace can be made at {}", namespace.display());
+                bail!("cannot create a network namespace at {}", namespace.display());
             }
             let cable = format!(
                 "link add node-{node} type veth peer name eth0 netns {}\nlink set node-{node} master bridge up\n",
@@ -86,15 +85,15 @@ impl Network {
         Ok(Self { seats })
     }
 
-    /// The nodes' places.
+    /// Returns each node's address and namespace.
     pub fn seats(&self) -> &BTreeMap<u64, Seat> {
         &self.seats
     }
 
-    /// Runs a program in a node's namespace, gives it `input`, and returns what it prints.
+    /// Runs a program in a node's namespace with `input` on stdin, and returns its stdout.
     ///
     /// # Errors
-    /// If there is no such node, or the program fails; says what it said.
+    /// Fails if the node does not exist or the program fails. The error includes the program's stderr.
     pub async fn run(&self, node: u64, program: &[&str], input: &str) -> anyhow::Result<String> {
         tool(Some(self.namespace(node)?), program, input)
             .await
@@ -110,8 +109,8 @@ impl Network {
     }
 }
 
-/// Lines for `ip -batch` that give a device its address. The namespace's own loopback keeps nothing but 127.0.0.1: else it
-/// would hold all of 127.0.0.0/8 for itself.
+/// Returns the `ip -batch` commands that assign an address to a device. They restrict `lo` to 127.0.0.1, because it
+/// would otherwise claim all of 127.0.0.0/8.
 fn own(address: Ipv4Addr, device: &str) -> String {
     format!(
         "link set lo up\naddress del 127.0.0.1/8 dev lo\naddress add 127.0.0.1/32 dev lo\nlink set {device} up\n\
@@ -126,9 +125,9 @@ async fn attach(namespace: Option<&Path>, device: &str, lines: &str) -> anyhow::
     Ok(())
 }
 
-/// Runs a tool and gives it its input.
+/// Runs an external command with `input` on stdin, and returns its stdout.
 async fn tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow::Result<String> {
-    let (name, arguments) = program.split_first().context("a tool has a name")?;
+    let (name, arguments) = program.split_first().context("the command is empty")?;
     let mut child = command_in(namespace, Path::new(name))
         .args(arguments)
         .stdin(Stdio::piped())
@@ -136,16 +135,16 @@ async fn tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow
         .stderr(Stdio::piped())
         .spawn()
         .with_context(|| format!("starting {name}"))?;
-    let mut stdin = child.stdin.take().context("a tool has a standard input")?;
+    let mut stdin = child.stdin.take().context("stdin is not piped")?;
     let ended = async {
-        // One that does not read to the end has failed, and says why.
+        // Ignore write errors. A command that stops reading has failed, and its stderr has the reason.
         let _ = stdin.write_all(input.as_bytes()).await;
         drop(stdin);
         child.wait_with_output().await
     };
     let output = tokio::time::timeout(TOOL_WITHIN, ended)
         .await
-        .map_err(|_| anyhow::anyhow!("{} has not ended after {TOOL_WITHIN:?}", program.join(" ")))??;
+        .map_err(|_| anyhow::anyhow!("{} timed out after {TOOL_WITHIN:?}", program.join(" ")))??;
     if !output.status.success() {
         bail!(
             "{} failed ({}): {}{}",
@@ -155,7 +154,7 @@ async fn tool(namespace: Option<&Path>, program: &[&str], input: &str) -> anyhow
             if input.is_empty() {
                 String::new()
             } else {
-                format!("it was given:\n{input}")
+                format!("input:\n{input}")
             }
         );
     }

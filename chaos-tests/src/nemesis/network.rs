@@ -1,4 +1,5 @@
-//! What is done to packets: rules of nftables in the namespaces of nodes, with counters that prove that packets met them.
+//! Network faults, injected with nftables and `tc` in the nodes' namespaces. Packet counters confirm that a fault took
+//! effect.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -17,14 +18,14 @@ use tokio::task::JoinHandle;
 use super::namespace::Network;
 use crate::wait::eventually;
 
-/// The only table that is made, looked at and removed.
+/// The only nftables table that this module touches.
 const TABLE: &str = "nemesis";
-/// Packets that have to meet a rule come by heartbeat.
+/// Time allowed for packets to match a rule. Heartbeats provide steady traffic.
 const MET_WITHIN: Duration = Duration::from_secs(10);
-/// So much goes through a slow link in a second, bits; heartbeats and clients want more.
+/// Bandwidth of a throttled link, in bits per second. Lower than heartbeats and clients need.
 const SLOW_LINK: &str = "200kbit";
 
-/// Which way packets go, as the node sees it.
+/// The direction of packets, relative to the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
     /// To the node.
@@ -33,38 +34,38 @@ pub enum Way {
     Leaving,
 }
 
-/// What happens to them.
+/// The action applied to matching packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// They vanish.
+    /// Drops all packets.
     Lost,
-    /// So many of a hundred vanish, at random.
+    /// Drops this percentage of packets at random.
     SomeLost(u8),
-    /// So many of a hundred are answered with a reset of their connection, at random.
+    /// Rejects this percentage of packets at random with a TCP reset.
     SomeReset(u8),
 }
 
-/// A rule of one node.
+/// A packet filter rule on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rule {
-    /// Which way.
+    /// The direction to match.
     pub way: Way,
-    /// Whom the packets come from or go to; `None` for anybody.
+    /// The peer address to match, or `None` for any.
     pub other: Option<Ipv4Addr>,
-    /// What happens to them.
+    /// The action applied to matching packets.
     pub fate: Fate,
 }
 
 /// Rules by node.
 pub type Rules = BTreeMap<u64, Vec<Rule>>;
 
-/// All packets between a node and these others vanish.
+/// Returns rules that drop all packets to and from `others`.
 pub fn cut(others: &[Ipv4Addr]) -> Vec<Rule> {
     let both = |other: &Ipv4Addr| [Way::Arriving, Way::Leaving].map(|way| lost(way, *other));
     others.iter().flat_map(both).collect()
 }
 
-/// All packets one way vanish.
+/// Returns a rule that drops all packets exchanged with `other` in one direction.
 pub fn lost(way: Way, other: Ipv4Addr) -> Rule {
     Rule {
         way,
@@ -73,7 +74,7 @@ pub fn lost(way: Way, other: Ipv4Addr) -> Rule {
     }
 }
 
-/// A file for `nft -f`, which makes the table, or nothing if one of its rules is wrong.
+/// Renders a script for `nft -f`, which creates the table atomically or not at all.
 fn file(rules: &[Rule]) -> String {
     let mut text = format!("table ip {TABLE} {{\n");
     for at in 0..rules.len() {
@@ -111,10 +112,10 @@ fn line(at: usize, rule: &Rule) -> String {
     }
 }
 
-/// Puts rules in force.
+/// Installs the rules on their nodes.
 ///
 /// # Errors
-/// If nft refuses.
+/// Fails if `nft` fails.
 pub async fn enforce(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     for (node, rules) in rules {
         network.run(*node, &["nft", "-f", "-"], &file(rules)).await?;
@@ -122,10 +123,10 @@ pub async fn enforce(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Takes the rules of these nodes away.
+/// Removes the rules from their nodes.
 ///
 /// # Errors
-/// If nft refuses, such as when there are none.
+/// Fails if `nft` fails, for example because no rules are installed.
 pub async fn lift(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     for node in rules.keys() {
         network.run(*node, &["nft", "delete", "table", "ip", TABLE], "").await?;
@@ -133,10 +134,10 @@ pub async fn lift(network: &Network, rules: &Rules) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Packets that met the rules, by node.
+/// Returns the number of packets that matched the rules, by node.
 ///
 /// # Errors
-/// If nft refuses, such as when there are no rules.
+/// Fails if `nft` fails, for example because no rules are installed.
 pub async fn met(network: &Network, rules: &Rules) -> anyhow::Result<BTreeMap<u64, u64>> {
     let mut met = BTreeMap::new();
     for node in rules.keys() {
@@ -148,32 +149,32 @@ pub async fn met(network: &Network, rules: &Rules) -> anyhow::Result<BTreeMap<u6
     Ok(met)
 }
 
-/// Waits until packets met the rules of every node, or of any where the rules pick them at random, and returns how many. The
-/// error says who met none.
+/// Waits until packets have matched the rules on every node, or on any node if the rules are probabilistic. Returns a
+/// description of the counts.
 ///
 /// # Errors
-/// If the rules are met by nothing in time.
+/// Fails on timeout, with each node's count.
 pub async fn proven(network: &Network, rules: &Rules) -> anyhow::Result<String> {
     let mut of = rules.values().flatten();
     let all = of.all(|rule| rule.fate == Fate::Lost);
-    eventually("packets meet the rules", MET_WITHIN, async || {
+    eventually("packets match the rules", MET_WITHIN, async || {
         let met = met(network, rules).await.map_err(|error| format!("{error:#}"))?;
         let enough = match all {
             true => met.values().all(|packets| *packets > 0),
             false => met.values().any(|packets| *packets > 0),
         };
         match enough {
-            true => Ok(format!("packets that met the rules, by node: {met:?}")),
+            true => Ok(format!("packets matched by the rules, by node: {met:?}")),
             false => Err(format!("{met:?}")),
         }
     })
     .await
 }
 
-/// That no rules are left at these nodes.
+/// Verifies that no rules remain on these nodes.
 ///
 /// # Errors
-/// If there are some.
+/// Fails if a node still has rules.
 pub async fn clear(network: &Network, rules: &Rules) -> anyhow::Result<String> {
     for node in rules.keys() {
         let said = network.run(*node, &["nft", "list", "ruleset"], "").await?;
@@ -198,12 +199,12 @@ struct Counter {
 }
 
 fn packets(listing: &str) -> anyhow::Result<u64> {
-    let listing: Listing = serde_json::from_str(listing).context("reading what nft lists")?;
+    let listing: Listing = serde_json::from_str(listing).context("parsing nft output")?;
     let counters = listing.nftables.into_iter().filter_map(|object| object.counter);
     Ok(counters.map(|counter| counter.packets).sum())
 }
 
-/// Rules that come and go.
+/// A background task that repeatedly installs and removes rules.
 #[derive(Debug)]
 pub struct Flapping {
     rules: Rules,
@@ -212,17 +213,18 @@ pub struct Flapping {
 }
 
 impl Flapping {
-    /// Rules that are in force for 0.1 to 1 s and away for as long, by this seed.
+    /// Starts toggling the rules at random intervals of 0.1 to 1 s, derived from `seed`.
     pub fn start(network: Arc<Network>, rules: Rules, seed: u64) -> Self {
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(flap(network, rules.clone(), seed, stopped));
         Self { rules, stop, task }
     }
 
-    /// Ends it with the rules away. Returns them, and how often they were in force and how many packets met them.
+    /// Stops toggling and removes the rules. Returns the rules, the number of times they were installed, and the number
+    /// of packets matched.
     ///
     /// # Errors
-    /// If nft failed on the way.
+    /// Fails if any `nft` call failed.
     pub async fn end(self) -> anyhow::Result<(Rules, u64, u64)> {
         let _ = self.stop.send(());
         let (times, packets) = self.task.await??;
@@ -254,10 +256,10 @@ async fn flap(
     }
 }
 
-/// Makes a node's cable slow.
+/// Limits a node's outbound bandwidth.
 ///
 /// # Errors
-/// If tc refuses.
+/// Fails if `tc` fails.
 pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
     let shape = [
         "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", SLOW_LINK, "burst", "2kb", "limit", "20kb",
@@ -266,10 +268,10 @@ pub async fn slow_down(network: &Network, node: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until packets had to wait, and returns how many times.
+/// Waits until the bandwidth limit has delayed packets, and returns a description of the count.
 ///
 /// # Errors
-/// If none had to in time.
+/// Fails if no packet is delayed in time.
 pub async fn slowed(network: &Network, node: u64) -> anyhow::Result<String> {
     eventually("packets wait for the slow link", MET_WITHIN, async || {
         let said = network
@@ -286,10 +288,10 @@ pub async fn slowed(network: &Network, node: u64) -> anyhow::Result<String> {
     .await
 }
 
-/// Makes it as it was.
+/// Removes a node's bandwidth limit.
 ///
 /// # Errors
-/// If tc refuses.
+/// Fails if `tc` fails.
 pub async fn speed_up(network: &Network, node: u64) -> anyhow::Result<()> {
     network
         .run(node, &["tc", "qdisc", "del", "dev", "eth0", "root"], "")
@@ -297,10 +299,10 @@ pub async fn speed_up(network: &Network, node: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// That a node's cable is as it was.
+/// Verifies that a node has no bandwidth limit.
 ///
 /// # Errors
-/// If it is not.
+/// Fails if the limit is still installed.
 pub async fn fast(network: &Network, node: u64) -> anyhow::Result<String> {
     let said = network.run(node, &["tc", "qdisc", "show", "dev", "eth0"], "").await?;
     anyhow::ensure!(!said.contains("tbf"), "node {node} still has a slow link: {said}");

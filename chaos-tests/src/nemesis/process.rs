@@ -1,4 +1,4 @@
-//! What is done to processes: signals, and starts and stops.
+//! Process faults: kills, pauses, CPU starvation and restarts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,30 +13,29 @@ use tokio::task::JoinHandle;
 use crate::cluster::{Cluster, Node};
 use crate::wait::eventually;
 
-/// A signal has worked by then.
+/// Time allowed for a signal to take effect.
 const WORKS_WITHIN: Duration = Duration::from_secs(10);
-/// Starts of a storm.
 const STORM: usize = 5;
-/// A process that is starved runs so long at a time...
+/// How long a starved process runs between pauses.
 const TURN: Duration = Duration::from_millis(10);
-/// ...and then has to wait so long.
+/// Base length of a starved process's pauses, before jitter.
 const WAITS: Duration = Duration::from_millis(60);
 
-/// Processes of these nodes.
+/// Returns the pids of these nodes, by node id.
 ///
 /// # Errors
-/// If one does not run.
+/// Fails if a node is not running.
 pub fn processes(cluster: &Cluster, ids: &[u64]) -> anyhow::Result<BTreeMap<u64, u32>> {
     let of = |id: &u64| cluster.nodes.get(id).and_then(Node::pid).map(|pid| (*id, pid));
     ids.iter()
-        .map(|id| of(id).with_context(|| format!("node {id} does not run")))
+        .map(|id| of(id).with_context(|| format!("node {id} is not running")))
         .collect()
 }
 
-/// SIGKILL for all of them at once. Says which processes are gone.
+/// Kills these nodes simultaneously with SIGKILL, and returns a description with their pids.
 ///
 /// # Errors
-/// If one was gone already, or is still there.
+/// Fails if a process had already exited or still exists afterwards.
 pub async fn kill(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<String> {
     let processes = processes(cluster, ids)?;
     cluster.kill(ids).await?;
@@ -45,38 +44,38 @@ pub async fn kill(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<String> 
             bail!("process {pid} is still there after SIGKILL");
         }
     }
-    Ok(format!("gone, by node: {processes:?}"))
+    Ok(format!("killed, pids by node: {processes:?}"))
 }
 
-/// Starts nodes that do not run.
+/// Starts these nodes, which must not be running.
 ///
 /// # Errors
-/// If a process cannot be started.
+/// Fails if a process cannot be started.
 pub fn start(cluster: &mut Cluster, ids: &[u64]) -> anyhow::Result<()> {
     ids.iter().try_for_each(|id| cluster.node(*id).start())
 }
 
-/// Waits until these nodes answer, and says which processes do.
+/// Waits until these nodes respond to a status request, and returns a description with their pids.
 ///
 /// # Errors
-/// If they do not in time, or have ended.
+/// Fails if a node has exited or does not respond within `timeout`.
 pub async fn answer(cluster: &Cluster, ids: &[u64], within: Duration) -> anyhow::Result<String> {
     let processes = processes(cluster, ids)?;
     for id in ids {
         let node = &cluster.nodes[id];
-        eventually(&format!("node {id} answers"), within, async || {
+        eventually(&format!("node {id} responds"), within, async || {
             node.status().await.map(drop)
         })
         .await
         .with_context(|| format!("the end of {}:\n{}", node.log.display(), node.last_words()))?;
     }
-    Ok(format!("answer, by node: {processes:?}"))
+    Ok(format!("responding, pids by node: {processes:?}"))
 }
 
-/// Kills a node and starts it, over and over: some starts are cut short, the last one is not.
+/// Kills and restarts a node repeatedly, sometimes during its startup, and leaves it running.
 ///
 /// # Errors
-/// If a process cannot be killed or started.
+/// Fails if a process cannot be killed or started.
 pub async fn storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng) -> anyhow::Result<String> {
     let mut gone = processes(cluster, &[id])?;
     let mut all = Vec::new();
@@ -92,13 +91,13 @@ pub async fn storm(cluster: &mut Cluster, id: u64, rng: &mut ChaCha8Rng) -> anyh
             bail!("process {pid} is still there after SIGKILL");
         }
     }
-    Ok(format!("gone, one after the other: {all:?}"))
+    Ok(format!("killed in sequence: {all:?}"))
 }
 
-/// Stops and starts each node as an operator would, one after the other.
+/// Restarts the nodes gracefully, one at a time.
 ///
 /// # Errors
-/// If one does not stop in good order.
+/// Fails if a node does not shut down cleanly.
 pub async fn rolling(cluster: &mut Cluster, ids: &[u64], within: Duration) -> anyhow::Result<String> {
     let processes = processes(cluster, ids)?;
     for id in ids {
@@ -106,52 +105,52 @@ pub async fn rolling(cluster: &mut Cluster, ids: &[u64], within: Duration) -> an
         cluster.node(*id).start()?;
         answer(cluster, &[*id], within).await?;
     }
-    Ok(format!("stopped in order with success, by node: {processes:?}"))
+    Ok(format!("shut down cleanly, pids by node: {processes:?}"))
 }
 
-/// SIGSTOP; returns when all threads stand.
+/// Sends SIGSTOP and waits until the process is stopped.
 ///
 /// # Errors
-/// If the process does not run, or does not stand.
+/// Fails if the node is not running or does not stop.
 pub async fn pause(cluster: &Cluster, id: u64) -> anyhow::Result<String> {
     let pid = pid(cluster, id)?;
     signal(pid, Signal::STOP)?;
     stands(pid, true).await?;
-    Ok(format!("process {pid} stands"))
+    Ok(format!("process {pid} is paused"))
 }
 
-/// SIGCONT.
+/// Sends SIGCONT.
 ///
 /// # Errors
-/// If the process does not run.
+/// Fails if the node has no process.
 pub fn resume(cluster: &Cluster, id: u64) -> anyhow::Result<()> {
     signal(pid(cluster, id)?, Signal::CONT)
 }
 
-/// That a process does not stand any more.
+/// Verifies that a node's process is no longer paused.
 ///
 /// # Errors
-/// If it does, or does not run.
+/// Fails if the process is still paused or has exited.
 pub async fn resumed(cluster: &Cluster, id: u64) -> anyhow::Result<String> {
     let pid = pid(cluster, id)?;
     stands(pid, false).await?;
     Ok(format!("process {pid} runs"))
 }
 
-/// A process that gets little of the processor.
+/// Starves a process of CPU time by alternating SIGSTOP and SIGCONT.
 #[derive(Debug)]
 pub struct Starved {
-    /// The node.
+    /// The starved node.
     pub node: u64,
     stop: oneshot::Sender<()>,
     task: JoinHandle<anyhow::Result<u64>>,
 }
 
 impl Starved {
-    /// Lets a node's process run for short turns only.
+    /// Starts limiting a node's process to short time slices.
     ///
     /// # Errors
-    /// If it does not run.
+    /// Fails if the node is not running.
     pub fn start(cluster: &Cluster, node: u64, seed: u64) -> anyhow::Result<Self> {
         let pid = pid(cluster, node)?;
         let (stop, mut stopped) = oneshot::channel();
@@ -174,10 +173,10 @@ impl Starved {
         Ok(Self { node, stop, task })
     }
 
-    /// Lets it run as it likes. Returns how many turns it had to make do with.
+    /// Lets the process run normally again, and returns how many times it was paused.
     ///
     /// # Errors
-    /// If it has ended.
+    /// Fails if the process has exited.
     pub async fn end(self) -> anyhow::Result<u64> {
         let _ = self.stop.send(());
         self.task.await?
@@ -186,27 +185,27 @@ impl Starved {
 
 fn pid(cluster: &Cluster, id: u64) -> anyhow::Result<u32> {
     let pid = cluster.nodes.get(&id).and_then(Node::pid);
-    pid.with_context(|| format!("node {id} does not run"))
+    pid.with_context(|| format!("node {id} is not running"))
 }
 
 fn signal(process: u32, signal: Signal) -> anyhow::Result<()> {
     let pid = i32::try_from(process).ok().and_then(Pid::from_raw);
-    let pid = pid.with_context(|| format!("{process} is no process"))?;
+    let pid = pid.with_context(|| format!("{process} is not a valid pid"))?;
     kill_process(pid, signal).with_context(|| format!("sending a signal to process {process}"))
 }
 
 async fn stands(pid: u32, wanted: bool) -> anyhow::Result<()> {
-    eventually("the signal works", WORKS_WITHIN, async || match state(pid) {
+    eventually("the signal takes effect", WORKS_WITHIN, async || match state(pid) {
         Some(state) if (state == 'T') == wanted => Ok(()),
         state => Err(format!("process {pid} is in state {state:?}")),
     })
     .await
 }
 
-/// The state of a process as the kernel gives it, `T` for one that stands; `None` if it is gone.
+/// Returns the process state from `/proc`, such as `T` for stopped, or `None` if the process does not exist.
 fn state(pid: u32) -> Option<char> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // Behind the name, which may have anything in it.
+    // The state follows the command name, which may contain any character.
     stat.rsplit_once(") ")?.1.chars().next()
 }
 

@@ -1,4 +1,4 @@
-//! What a run has shown.
+//! The results of a nemesis run.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,19 +16,19 @@ use crate::port::Counts;
 use crate::write::Told;
 use crate::write_journal::Account;
 
-/// Answers to writes.
+/// Counts of write outcomes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Tally {
-    /// They took effect.
+    /// Writes that took effect.
     pub applied: u64,
-    /// They certainly have no effect.
+    /// Writes that are guaranteed to have had no effect.
     pub refused: u64,
-    /// They may have one or not.
+    /// Writes that may or may not have taken effect.
     pub unknown: u64,
 }
 
 impl Tally {
-    /// Of the writes from this number on.
+    /// Counts the outcomes of the writes with serial number `from` or higher.
     pub fn of(account: &Account, from: u64) -> Self {
         let mut tally = Self::default();
         for told in account.told().range(from..).map(|(_, told)| told) {
@@ -48,31 +48,31 @@ impl Tally {
     }
 }
 
-/// A fault that was done and undone.
+/// The result of injecting and reverting one fault.
 #[derive(Debug, Clone, Serialize)]
 pub struct Done {
-    /// Which.
+    /// The kind of fault.
     pub fault: Fault,
-    /// The nodes that it was done to.
+    /// The affected nodes.
     pub victims: Vec<u64>,
-    /// What proves that it was in force; or why that is not proven.
+    /// Confirmation that the fault took effect.
     pub injected: Proof,
-    /// What proves that it has ended; or why that is not proven.
+    /// Confirmation that the fault was reverted.
     pub reverted: Proof,
 }
 
-/// A proof, or why there is none.
+/// The result of verifying a fault's injection or reversal.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Proof {
-    /// What was seen.
+    /// Confirmed by this observation.
     Proven(String),
-    /// What was seen instead.
+    /// Not confirmed, for this reason.
     Missing(String),
 }
 
 impl Proof {
-    /// It is proven.
+    /// Returns whether the verification succeeded.
     pub fn holds(&self) -> bool {
         matches!(self, Self::Proven(_))
     }
@@ -98,83 +98,84 @@ impl Done {
     }
 }
 
-/// One step, as printed.
+/// The report printed after each step.
 #[derive(Debug, Clone, Serialize)]
 pub struct StepReport {
-    /// Its number, from 1.
+    /// The step number, starting at 1.
     pub step: u64,
-    /// What was done.
+    /// The injected faults.
     pub faults: Vec<Done>,
-    /// From the beginning of the first until the end of all, milliseconds.
+    /// Milliseconds from the first injection until all faults ended.
     pub lasted_ms: u64,
-    /// What clients were told meanwhile.
+    /// Write outcomes during the faults.
     pub during: Tally,
-    /// From when all were in force until a write that was sent afterwards was applied, if one was before the end, milliseconds.
+    /// Milliseconds from the last injection until a subsequent write was applied, if that happened while the faults
+    /// were active.
     pub served_ms: Option<u64>,
-    /// From the end of all until a write that was sent afterwards was applied, milliseconds.
+    /// Milliseconds from reverting all faults until a subsequent write was applied.
     pub recovery_ms: u64,
-    /// From the end of all until all nodes held what was acknowledged, milliseconds.
+    /// Milliseconds from reverting all faults until every node had all acknowledged entries.
     pub caught_up_ms: u64,
-    /// Entries of the log.
+    /// The log size after the step.
     pub entries: u64,
 }
 
-/// What was seen of one fault.
+/// Aggregated results for one kind of fault.
 #[derive(Debug, Clone, Serialize)]
 pub struct Row {
-    /// Which.
+    /// The kind of fault.
     pub fault: Fault,
-    /// How often it was done.
+    /// Number of injections.
     pub done: u64,
-    /// How often that was proven.
+    /// Number of confirmed injections.
     pub proven: u64,
-    /// How often its end was proven.
+    /// Number of confirmed reversals.
     pub reverted: u64,
-    /// What clients were told meanwhile.
+    /// Write outcomes during the fault.
     pub during: Tally,
-    /// From its end until a write was applied.
+    /// Time from reverting the fault until a write was applied.
     pub recovery: Times,
 }
 
-/// The end of a run, as printed.
+/// The report printed at the end of a run.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
-    /// No promise was broken, every fault was done and proven, and so was its end.
+    /// Whether faults were injected, every injection and reversal was confirmed, and no invariant was violated.
     pub passed: bool,
-    /// What was drawn from.
+    /// The random seed.
     pub seed: u64,
-    /// How many nodes.
+    /// Number of nodes.
     pub nodes: u64,
-    /// By fault.
+    /// Results for each kind of fault.
     pub faults: Vec<Row>,
-    /// Faults that could not be done here, and why.
+    /// Faults that are unavailable on this machine, with the reason.
     pub skipped: BTreeMap<&'static str, String>,
-    /// Faults that had no turn.
+    /// Faults that were not scheduled before the run ended.
     pub not_reached: Vec<Fault>,
-    /// Different pairs of faults that were in force at the same time.
+    /// Number of distinct fault pairs that were active together.
     pub pairs: usize,
-    /// Steps.
+    /// Number of steps completed.
     pub steps: usize,
-    /// Under faults, of this run.
+    /// Duration of the fault injection phase.
     pub seconds: u64,
-    /// What clients were told altogether.
+    /// Write outcomes over the whole run.
     pub writes: Tally,
-    /// Everybody's calls, by kind and answer, and what else happened in the port.
+    /// The port workload's calls, by kind and outcome, and its other event counts.
     pub port: Counts,
-    /// Entries of the log.
+    /// The final log size.
     pub entries: u64,
-    /// From the end of all faults until a write was applied.
+    /// Time from reverting a step's faults until a write was applied.
     pub recovery: Times,
-    /// Kills of the leader, on ours and on etcd.
+    /// Failover times of Portcullis and etcd.
     pub control: Control,
-    /// Broken promises.
+    /// Invariant violations.
     pub violations: Vec<String>,
-    /// Where everything is.
+    /// The run's working directory.
     pub dir: PathBuf,
 }
 
 impl Report {
-    /// Without what the port and the control have to add.
+    /// Builds a report. The caller fills in `port`, `control` and `skipped`.
     pub(super) fn new(
         plan: &Plan,
         dir: &Path,
@@ -213,7 +214,7 @@ impl Report {
         }
     }
 
-    /// The faults as a table for people, and the control.
+    /// Formats the per-fault results as a table, followed by the failover comparison.
     pub fn table(&self) -> String {
         let mut table = comfy_table::Table::new();
         table.load_style(comfy_table::presets::NOTHING).force_no_tty();

@@ -1,4 +1,5 @@
-//! The run: load, faults, proof, heal, proof, service again, judgement; and the next step.
+//! Drives a nemesis run. Each step injects faults under load, reverts them, confirms both actions, waits for recovery
+//! and verifies the log.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -22,29 +23,29 @@ use crate::cluster::{Blueprint, Cluster};
 use crate::load::Load;
 use crate::write_journal::Account;
 
-/// Clients: one may wait for a node that does not answer while the others go on.
+/// Several clients, so that writes continue while one waits for an unresponsive node.
 const CLIENTS: usize = 3;
 
-/// What a run does.
+/// The parameters of a run.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// What steps, victims and moments are drawn from.
+    /// Seed for choosing steps, victims and timing.
     pub seed: u64,
-    /// The faults.
+    /// The faults to choose from.
     pub faults: Vec<Fault>,
-    /// How many nodes.
+    /// Number of nodes.
     pub nodes: u64,
-    /// No step begins after this time.
+    /// Time limit, after which no new step starts.
     pub at_most: Duration,
-    /// It stops after so many steps.
+    /// Maximum number of steps.
     pub steps: u64,
-    /// Longest time until the cluster serves again, and until all nodes agree.
+    /// Timeout for the cluster to serve again, and for all nodes to agree.
     pub within: Duration,
-    /// Kills of the leader that are timed at the end, on ours and on etcd beside it; 0 for none.
+    /// Number of leader kills in the final failover comparison with etcd, or 0 to skip it.
     pub control_kills: u32,
 }
 
-/// A cluster in a network of its own, under load, with its judge.
+/// A run in progress: a cluster under load on a private network, and its checker.
 pub struct Run {
     plan: Plan,
     dir: PathBuf,
@@ -56,12 +57,12 @@ pub struct Run {
 }
 
 impl Run {
-    /// Makes the network and starts the cluster in a folder. Must be called in a sandbox.
+    /// Creates the network and starts the cluster in `dir`. Must be called inside the sandbox.
     ///
     /// # Errors
-    /// If the network cannot be made, or the cluster does not serve in time.
+    /// Fails if the network cannot be created or the cluster does not serve in time.
     pub async fn start(plan: Plan, program: &Path, dir: &Path) -> anyhow::Result<Self> {
-        let network = Arc::new(Network::make(dir, plan.nodes).await.context("making the network")?);
+        let network = Arc::new(Network::make(dir, plan.nodes).await.context("creating the network")?);
         let mut traffic = Traffic::new(plan.seed)?;
         let blueprint = Blueprint {
             nodes: plan.nodes,
@@ -78,7 +79,7 @@ impl Run {
         let account = Account::open(&dir.join("account.jsonl"))?;
         let channels = cluster.nodes.values().map(|node| node.channel.clone()).collect();
         let checker = Checker::new(Load::of(CLIENTS, channels, account), plan.within);
-        let steps = File::create_new(dir.join("steps.jsonl")).context("making steps.jsonl")?;
+        let steps = File::create_new(dir.join("steps.jsonl")).context("creating steps.jsonl")?;
         let within = plan.within;
         Ok(Self {
             plan,
@@ -95,11 +96,11 @@ impl Run {
         })
     }
 
-    /// Runs the steps, tells each one, judges the whole, and times kills beside etcd.
+    /// Runs the steps, calling `on_step` after each, and then the final checks and the failover comparison with etcd.
     ///
     /// # Errors
-    /// If the cluster does not serve again in time, or a fault cannot be done or undone. Broken promises are no errors, and
-    /// faults without proof are none: they are in the report.
+    /// Fails if the cluster does not recover in time, or a fault cannot be injected or reverted. Invariant violations
+    /// and unconfirmed faults are returned in the report.
     pub async fn run(mut self, mut tell: impl FnMut(&StepReport)) -> anyhow::Result<Report> {
         let started = Instant::now();
         let mut violations = Vec::new();
@@ -107,7 +108,7 @@ impl Run {
         while started.elapsed() < self.plan.at_most && (self.done.len() as u64) < self.plan.steps {
             let Some(step) = schedule.next() else { break };
             let what = || format!("step {} ({})", step.number, names(&step.faults));
-            // Of each step its own, so that one step's draws do not shift the next one's.
+            // Seed each step separately, so that its random choices do not affect later steps.
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed.wrapping_add(step.number));
             let (report, found) = self.step(&step, &mut rng).await.with_context(what)?;
             writeln!(self.steps, "{}", serde_json::to_string(&report)?).context("writing steps.jsonl")?;
@@ -122,19 +123,20 @@ impl Run {
         let mut control = Control::default();
         if violations.is_empty() {
             let judged = self.traffic.judge(&mut self.arena.cluster, self.plan.within).await;
-            violations = judged.context("the judgement of the port")?;
-            // A calm port may have nothing to write any more, so that the other clients ask whether the cluster still serves.
+            violations = judged.context("checking the port workload")?;
+            // The port workload may have nothing left to write, so use the load generator to check that the cluster
+            // still serves.
             self.checker.load().go();
             let served = self.checker.load().applied_after(Instant::now(), SERVES_WITHIN).await;
             self.checker.load().pause().await?;
-            violations.extend(served.err().map(|why| format!("P10: after the port was calm: {why}")));
+            violations.extend(served.err().map(|why| format!("P10: after the workload stopped: {why}")));
         }
         if violations.is_empty() {
             control = control::run(&mut self.arena, &self.checker, &self.dir, &self.plan)
                 .await
                 .context("timing kills of the leader")?;
             let found = self.checker.whole(&mut self.arena.cluster).await;
-            let found = found.context("the judgement of the whole")?;
+            let found = found.context("running the final check")?;
             violations = found.iter().map(ToString::to_string).collect();
         }
         self.arena.cluster.stop().await;
@@ -166,7 +168,7 @@ impl Run {
         let mut active: Vec<Active> = Vec::new();
         for fault in &step.faults {
             let fault = self.arena.inject(*fault, &scene, rng).await;
-            active.push(fault.context("doing it")?);
+            active.push(fault.context("injecting the fault")?);
         }
         let injected = Instant::now();
         let cut_off = self.traffic.now();
@@ -182,7 +184,7 @@ impl Run {
 
         let mut ended: Vec<Ended> = Vec::new();
         for fault in active.into_iter().rev() {
-            ended.push(self.arena.revert(fault).await.context("undoing it")?);
+            ended.push(self.arena.revert(fault).await.context("reverting the fault")?);
         }
         let healed = Instant::now();
         self.traffic.healed();

@@ -1,8 +1,8 @@
-//! The sandbox: this program again, as the first process of its own namespaces for processes, mounts and network.
+//! Re-executes this binary as the init process of new PID, mount and network namespaces.
 //!
-//! When the first process of a process namespace ends, for whatever reason, the kernel kills all others in it; a mount or
-//! network namespace is gone with its last process. So nothing has to be cleaned up but one folder, and nothing of the
-//! machine's own network is ever touched.
+//! When a PID namespace's init process exits for any reason, the kernel kills all other processes in it. Mount and
+//! network namespaces disappear with their last process. Only the working directory needs cleaning up, and the host's
+//! network is never touched.
 
 use std::ffi::OsString;
 use std::io::Read as _;
@@ -17,11 +17,11 @@ use tokio::sync::oneshot;
 
 use crate::disk;
 
-/// What names of folders begin with.
+/// Prefix of working directory names.
 const PREFIX: &str = "portcullis-nemesis";
-/// Who is told to stop has so long to do it in order.
+/// Time allowed for the sandbox to shut down gracefully.
 const STOPS_WITHIN: Duration = Duration::from_secs(40);
-/// The kind of namespaces; they go with the first process in them.
+/// Creates namespaces that are destroyed when their first process exits.
 const UNSHARE: [&str; 6] = [
     "--net",
     "--mount",
@@ -31,11 +31,11 @@ const UNSHARE: [&str; 6] = [
     "--mount-proc",
 ];
 
-/// What is missing here, and how it is had; empty if a sandbox can be made.
+/// Lists the missing prerequisites with installation hints. The list is empty if a sandbox can be created.
 pub fn missing() -> Vec<String> {
     let mut missing = Vec::new();
     if !rustix::process::geteuid().is_root() {
-        missing.push("root: making namespaces needs it".to_owned());
+        missing.push("root: required to create namespaces".to_owned());
     }
     for (program, argument, package) in [
         ("unshare", "--version", "util-linux"),
@@ -61,11 +61,11 @@ fn runs(program: &str, arguments: &[&str]) -> bool {
     command.status().is_ok_and(|status| status.success())
 }
 
-/// A new folder for a run, named by the process that makes it. Folders of runs that were killed before they could remove
-/// theirs are removed first.
+/// Creates a working directory whose name includes this process's pid. First removes the directories left by killed
+/// runs.
 ///
 /// # Errors
-/// If it cannot be made.
+/// Fails if the directory cannot be created.
 pub fn folder() -> anyhow::Result<TempDir> {
     let temporary = std::env::temp_dir();
     let whose = whose()?;
@@ -81,13 +81,13 @@ pub fn folder() -> anyhow::Result<TempDir> {
     tempfile::Builder::new()
         .prefix(&format!("{PREFIX}-{whose}-{}-", std::process::id()))
         .tempdir_in(&temporary)
-        .with_context(|| format!("making a folder in {}", temporary.display()))
+        .with_context(|| format!("creating a directory in {}", temporary.display()))
 }
 
-/// Keeps the folder of a run that has failed, under a name that no run removes. Returns where it is.
+/// Renames a failed run's directory so that later runs do not remove it, and returns the new path.
 ///
 /// # Errors
-/// If it cannot be renamed.
+/// Fails if the directory cannot be renamed.
 pub fn keep(folder: TempDir) -> anyhow::Result<PathBuf> {
     let from = folder.keep();
     let name = from.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -96,24 +96,24 @@ pub fn keep(folder: TempDir) -> anyhow::Result<PathBuf> {
     Ok(to)
 }
 
-/// Numbers of processes mean something only within their namespace.
+/// Returns the id of this process's PID namespace. A pid is meaningful only within its namespace.
 fn whose() -> anyhow::Result<String> {
     let link = std::fs::read_link("/proc/self/ns/pid").context("finding the namespace of this process")?;
     Ok(link.to_string_lossy().chars().filter(char::is_ascii_digit).collect())
 }
 
-/// The process that made a folder of this name, if one of this namespace did.
+/// Parses the creator's pid from a directory name, if the directory was created in the given PID namespace.
 fn owner(name: &str, whose: &str) -> Option<u32> {
     let rest = name.strip_prefix(PREFIX)?.strip_prefix('-')?;
     let rest = rest.strip_prefix(whose)?.strip_prefix('-')?;
     rest.split_once('-')?.0.parse().ok()
 }
 
-/// Runs this program again with these arguments in a new sandbox, and returns its exit code. It is told to stop when `stop`
-/// is ready, and also when this process ends, however that happens.
+/// Re-executes this binary with `arguments` in a new sandbox, and returns its exit code. The child shuts down when
+/// `stop` completes, or when this process exits for any reason.
 ///
 /// # Errors
-/// If it cannot be started, or does not end when it is told to.
+/// Fails if the child cannot be started or does not shut down in time.
 pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> anyhow::Result<u8> {
     let mut child = Command::new("unshare")
         .args(UNSHARE)
@@ -121,7 +121,7 @@ pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> an
         .arg(std::env::current_exe().context("finding this program")?)
         .args(arguments)
         .stdin(Stdio::piped())
-        // Ctrl-C in the terminal goes to this process alone, which then tells the other to stop.
+        // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops the child.
         .process_group(0)
         .kill_on_drop(true)
         .spawn()
@@ -138,17 +138,17 @@ pub async fn enter(arguments: &[OsString], stop: impl Future<Output = ()>) -> an
     };
     match status.code().and_then(|code| u8::try_from(code).ok()) {
         Some(code) => Ok(code),
-        None => bail!("the sandbox ended by a signal: {status}"),
+        None => bail!("the sandbox was terminated by a signal: {status}"),
     }
 }
 
-/// For the process inside: makes sure that it is, and returns what is ready when it has to stop.
+/// Verifies that this process is inside a sandbox, and returns a receiver that completes when it must shut down.
 ///
 /// # Errors
-/// If this is not the first process of a sandbox: then nothing must be done to mounts and networks here.
+/// Fails if this is not a sandbox's init process. The caller must then not modify any mounts or networks.
 pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
     if std::process::id() != 1 {
-        bail!("--inside is for the nemesis itself: run it without");
+        bail!("--inside is internal to the nemesis command: run it without this flag");
     }
     let links = std::fs::read_to_string("/proc/net/dev").context("listing network devices")?;
     let other = links.lines().skip(2).find(|line| !line.trim_start().starts_with("lo:"));
@@ -157,23 +157,23 @@ pub fn inside() -> anyhow::Result<oneshot::Receiver<()>> {
     }
     let (told, stop) = oneshot::channel();
     std::thread::spawn(move || {
-        // Nobody writes there; it ends when the process outside lets go of it or is gone.
+        // The parent never writes to stdin. EOF means that it has closed the pipe or exited.
         let mut nothing = [0; 64];
         while matches!(std::io::stdin().read(&mut nothing), Ok(1..)) {}
         let _ = told.send(());
         std::thread::sleep(STOPS_WITHIN / 2);
-        // Who waits longer is stuck. The kernel ends everything else with this process.
+        // The shutdown is stuck. Exiting makes the kernel kill everything else in the sandbox.
         std::process::exit(1);
     });
     Ok(stop)
 }
 
-/// Where a run keeps its network namespaces: in memory, seen in the sandbox only.
+/// Mounts a tmpfs at `dir`, visible only in the sandbox, for files such as the network namespace handles.
 ///
 /// # Errors
-/// If it cannot be mounted.
+/// Fails if the tmpfs cannot be mounted.
 pub(super) fn memory(folder: &Path) -> anyhow::Result<PathBuf> {
-    std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+    std::fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
     rustix::mount::mount(PREFIX, folder, "tmpfs", rustix::mount::MountFlags::empty(), None)
         .with_context(|| format!("mounting a tmpfs at {}", folder.display()))?;
     Ok(folder.to_owned())

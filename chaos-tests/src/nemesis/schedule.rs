@@ -1,4 +1,4 @@
-//! What is done when, drawn from a seed: first each fault once, by itself; then pairs, and single ones in between.
+//! Generates a fault schedule from a seed: first every fault once on its own, then a mix of pairs and single faults.
 
 use std::time::Duration;
 
@@ -8,32 +8,32 @@ use rand_chacha::ChaCha8Rng;
 
 use super::fault::{Fault, Part};
 
-/// So many of a hundred steps are pairs, after each fault had its turn.
+/// Probability that a step tries a pair of faults, once every fault has run on its own.
 const PAIRS: u8 = 75;
 
-/// Faults that are in force at the same time.
+/// A group of faults that are active at the same time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
-    /// Its number, from 1.
+    /// The step number, starting at 1.
     pub number: u64,
-    /// One, or one of each part; in the order in which they are done.
+    /// A single fault, or a network fault and a node fault, in injection order.
     pub faults: Vec<Fault>,
-    /// How long they last once they are proven.
+    /// How long the faults stay active after their injection is confirmed.
     pub lasts: Duration,
 }
 
-/// Steps without end.
+/// An endless iterator of steps.
 #[derive(Debug, Clone)]
 pub struct Schedule {
     rng: ChaCha8Rng,
     faults: Vec<Fault>,
-    /// Faults that had no turn yet.
+    /// Faults that have not yet run on their own.
     deck: Vec<Fault>,
     number: u64,
 }
 
 impl Schedule {
-    /// The schedule of this seed with these faults.
+    /// Creates the schedule for a seed and a set of faults.
     pub fn new(seed: u64, faults: &[Fault]) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut deck = faults.to_vec();
@@ -63,7 +63,7 @@ impl Iterator for Schedule {
                 match (pair, network.choose(&mut self.rng), node.choose(&mut self.rng)) {
                     (true, Some(network), Some(node)) if !network.goes_with(*node) => vec![*node],
                     (true, Some(network), Some(node)) if node.comes_first() => vec![*node, *network],
-                    // Packets first: between nodes that are all dead there are none.
+                    // Inject the network fault first, because confirming it needs traffic from running nodes.
                     (true, Some(network), Some(node)) => vec![*network, *node],
                     _ => vec![*self.faults.choose(&mut self.rng)?],
                 }

@@ -1,4 +1,4 @@
-//! The port in front of a cluster that is hurt: who talks to it all the time, what they saw, and the promises by that.
+//! Runs the simulated port's workload throughout a nemesis run, and checks the invariants against its history.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -13,20 +13,21 @@ use crate::invariants::{CutOff, Evidence, Recovery, check};
 use crate::port::{Counts, Nodes, Port, PortOptions};
 use crate::wait::eventually;
 
-/// Port seconds in a real one: a pass takes about a second then.
+/// Seconds on the port's clock per real second. At this speed, a pass takes about a second.
 const SPEED: f64 = 60.0;
-/// When the port's day begins, milliseconds since 1970: 2026-01-05T06:00:00Z.
+/// Start time of the port's clock, in milliseconds since 1970: 2026-01-05T06:00:00Z.
 const MORNING: Timestamp = Timestamp(1_767_592_800_000);
-/// A node knows by then that it has no quorum: it suspends its actors after 1.5 s, and what was on its way has come.
+/// Time for a node to detect the loss of quorum: 1.5 s until it suspends its actors, plus time for messages in flight
+/// to arrive.
 const KNOWN_AFTER: Duration = Duration::from_millis(2500);
-/// A call may take so much longer than its deadline, on a machine that is shared by everybody in the run.
+/// How far a call may overrun its deadline, because all nodes and clients share one machine.
 const SLACK: Duration = Duration::from_secs(2);
-/// The cluster serves again so soon after all faults have ended.
+/// Time allowed for the cluster to serve again after all faults have ended.
 pub(super) const SERVES_WITHIN: Duration = Duration::from_secs(10);
-/// Each container that waits may take so much longer until the last one is concluded.
+/// Added to the final conclusion timeout for each open inspection.
 const EACH_CONCLUDED_WITHIN: Duration = Duration::from_secs(1);
 
-/// The port, and what only the run knows.
+/// The port workload, and the fault timeline that the invariant checks need.
 pub struct Traffic {
     port: Option<Port>,
     nodes: Nodes,
@@ -38,22 +39,22 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// The port of this seed. Nothing runs yet.
+    /// Creates the workload for a seed, without starting it.
     ///
     /// # Errors
-    /// If it cannot be made.
+    /// Fails if the port cannot be created.
     pub fn new(seed: u64) -> anyhow::Result<Self> {
         let nodes = Nodes::default();
         let options = PortOptions {
             seed,
-            // Less than the lanes can do, as long as nobody hurts them.
+            // The arrival rate is below the lanes' capacity in the absence of faults.
             lanes: 6,
             per_minute: 1.0,
             ..PortOptions::default()
         };
         let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         Ok(Self {
-            port: Some(Port::new(options, nodes.clone()).context("making the port")?),
+            port: Some(Port::new(options, nodes.clone()).context("creating the port")?),
             nodes,
             clock: PortClock {
                 origin: MORNING,
@@ -66,17 +67,17 @@ impl Traffic {
         })
     }
 
-    /// The lanes, for the configuration that founds the cluster.
+    /// Returns the lanes for the cluster's bootstrap configuration.
     pub fn lanes(&self) -> Vec<LaneSpec> {
         self.port.as_ref().map(Port::lanes).unwrap_or_default()
     }
 
-    /// The port's clock, for all nodes.
+    /// Returns the port clock that all nodes must use.
     pub fn clock(&self) -> PortClock {
         self.clock
     }
 
-    /// Everybody begins.
+    /// Connects to the cluster and starts all clients.
     pub fn start(&mut self, cluster: &Cluster) {
         for node in cluster.nodes.values() {
             self.nodes.add(node.id, node.channel.clone());
@@ -86,7 +87,7 @@ impl Traffic {
         }
     }
 
-    /// The time of the history.
+    /// Returns the time since the history began.
     pub fn now(&self) -> Duration {
         self.port
             .as_ref()
@@ -94,7 +95,7 @@ impl Traffic {
             .unwrap_or_default()
     }
 
-    /// From this moment of the history until now nobody had a quorum.
+    /// Records that the cluster had no quorum from history time `since` until now.
     pub fn had_no_quorum(&mut self, since: Duration) {
         let (from, until) = (since + KNOWN_AFTER, self.now());
         if from < until {
@@ -102,32 +103,32 @@ impl Traffic {
         }
     }
 
-    /// Nothing is broken any more.
+    /// Records that all faults are now healed.
     pub fn healed(&mut self) {
         let now = self.now();
         self.healed.push(now);
     }
 
-    /// What was done.
+    /// Returns the workload's operation counts, which are set when it finishes.
     pub fn counts(&self) -> &Counts {
         &self.counts
     }
 
-    /// Lets everything come to its end, stops the port, and returns the promises that were broken.
+    /// Waits for the open inspections to conclude, stops the workload and returns the invariant violations.
     ///
     /// # Errors
-    /// If what the nodes hold cannot be read.
+    /// Fails if the nodes' data cannot be read.
     pub async fn judge(&mut self, cluster: &mut Cluster, within: Duration) -> anyhow::Result<Vec<String>> {
         let Some(port) = self.port.take() else {
             return Ok(Vec::new());
         };
         let recorder = port.recorder();
-        // The port writes all the time, but a calm one with nothing open need not write ever again: the proof that the cluster
-        // serves after the last fault comes first. If there is none in time, the recovery says so.
+        // Wait for a write after the last fault before winding down, because an idle port may never write again. A
+        // timeout is reported by the liveness check.
         let last = self.healed.last().copied().unwrap_or_default();
         let served = async || {
             let served = recorder.look(|history| history.applied_after(last));
-            served.ok_or_else(|| "no client was told so".to_owned())
+            served.ok_or_else(|| "no write has been acknowledged".to_owned())
         };
         let _ = eventually("a write of the port is applied", SERVES_WITHIN, served).await;
         port.calm();
@@ -157,7 +158,7 @@ impl Traffic {
         Ok(violations)
     }
 
-    /// Of every step: when the cluster served again. The last one is over when everything is concluded, at the latest at `until`.
+    /// Returns each step's recovery times. The last step also requires all inspections to be concluded by `until`.
     fn recoveries(&self, history: &History, concluded: Option<Duration>, until: Duration) -> Vec<Recovery> {
         let recovery = |healed: &Duration| Recovery {
             healed: *healed,

@@ -1,4 +1,4 @@
-//! Agencies that hold containers and bills, and an analyst who keeps a watch list.
+//! Simulates agencies that place holds on containers and bills of lading, and an analyst who maintains a watch list.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::Stage::{Profiled, Queued, Released, UnderReview};
@@ -13,7 +13,8 @@ use crate::write::Told;
 
 const SOURCE: &str = "agency";
 
-/// Places a hold, has an officer try to release its container, and lifts it, until the port is calm.
+/// Repeatedly places a hold, attempts to release the container as an officer, and lifts the hold. Stops when the
+/// workload winds down.
 pub(super) async fn run(mut client: Client) {
     let shared = client.shared.clone();
     while !shared.is_calm() {
@@ -57,7 +58,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// Imports the list again and again, because the nodes may all have lost it.
+/// Reimports the watch list periodically, in case all nodes have lost it.
 pub(super) async fn keep_watch_list(mut client: Client) {
     let shared = client.shared.clone();
     let listed = shared.plan.visits().iter();
@@ -74,7 +75,8 @@ pub(super) async fn keep_watch_list(mut client: Client) {
             }],
             ..pb::ImportWatchlistRequest::default()
         };
-        // Never repeated: the response compares the list with the one before, which a repetition would be itself.
+        // Do not retry. The response is a diff against the previous list, so a retry would compare the list with itself
+        // and return a different response.
         let pause = match client.ask(Request::ImportList(request)).await {
             Told::Applied(_) => shared.options.operator_pause * 3,
             Told::Refused(_) | Told::Unknown => shared.options.pause,

@@ -1,4 +1,5 @@
-//! The risk analyst: puts another policy into effect while containers are judged, and now and then one that contradicts itself.
+//! Simulates a risk analyst who activates new policies while containers are being screened, and occasionally submits an
+//! invalid policy.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::image_review::ImageReviewPolicy;
@@ -13,13 +14,13 @@ use super::client::Client;
 use crate::history::Request;
 use crate::write::Told;
 
-/// Thresholds move by no more, milli-decibans.
+/// Maximum change to a threshold, in milli-decibans.
 const SHIFT: i32 = 3_000;
 
-/// Changes the policy for ever. Once the port is calm, the one that is active stays.
+/// Changes the policy periodically, and idles once the workload winds down.
 pub(super) async fn run(mut client: Client) {
     let mut number = 0;
-    // Refused until the new cluster follows the newest rules.
+    // Selection is refused until the newest cluster version is active, so retry until it is accepted.
     let mut selection_due = client.shared.options.selective;
     loop {
         let options = &client.shared.options;
@@ -54,7 +55,7 @@ pub(super) async fn run(mut client: Client) {
     }
 }
 
-/// The policy that is active, as some node sees it, which may be one that is not any more.
+/// Reads the active policy from a random node. The result may be stale.
 async fn active(client: &mut Client) -> Option<pb::Policy> {
     let consistency = [pb::Consistency::Local, pb::Consistency::Lease, pb::Consistency::Quorum];
     let request = Request::GetPolicy(pb::GetPolicyRequest {
@@ -67,7 +68,8 @@ async fn active(client: &mut Client) -> Option<pb::Policy> {
     pb::GetPolicyResponse::decode(&*bytes).ok()?.policy
 }
 
-/// The policy with new random shares, high enough for a short run. Some have a passive check, and a few scan everything.
+/// Gives the policy new random sampling rates, high enough to matter in a short run. Sometimes adds a passive check,
+/// and occasionally disables selection so that everything is scanned.
 fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::Policy {
     let Ok(mut policy) = decode_policy(active.clone()) else {
         return active;
@@ -88,7 +90,7 @@ fn with_selection(client: &mut Client, active: pb::Policy, first: bool) -> pb::P
     encode_policy(&policy)
 }
 
-/// The policy with one thing changed.
+/// Changes one randomly chosen setting of the policy.
 fn changed(client: &mut Client, mut policy: pb::Policy, number: u32) -> pb::Policy {
     policy.name = format!("drill {number}");
     let contradicts = client.misbehaves(|share| share.wrong_moment);

@@ -1,4 +1,4 @@
-//! What every client of the port has: a name, draws of its own, and calls that are put down.
+//! The base of every simulated client: a name, a private RNG, and RPC helpers that record each call in the history.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +14,8 @@ use super::shared::Shared;
 use crate::history::Request;
 use crate::write::Told;
 
-/// A client asks again so often until it knows.
 const TRIES: u32 = 40;
 
-/// One client.
 pub(super) struct Client {
     pub(super) shared: Arc<Shared>,
     pub(super) name: Arc<str>,
@@ -26,7 +24,7 @@ pub(super) struct Client {
 }
 
 impl Client {
-    /// The client of this name. Its draws depend on the port's seed and its name, and on nothing that others do.
+    /// Creates a client. Its RNG depends only on the port's seed and `name`, so other clients cannot affect it.
     pub(super) fn new(shared: &Arc<Shared>, name: impl Into<String>) -> Self {
         let name: String = name.into();
         let mut rng = ChaCha8Rng::seed_from_u64(shared.options.seed);
@@ -39,12 +37,12 @@ impl Client {
         }
     }
 
-    /// Asks any node, once.
+    /// Sends a request once, to a random node.
     pub(super) async fn ask(&mut self, request: Request) -> Told {
         self.ask_shared(&Arc::new(request)).await
     }
 
-    /// Asks any node, once, for a request that others may hold, too.
+    /// Like `send`, for a request that is already in an `Arc`.
     pub(super) async fn ask_shared(&mut self, request: &Arc<Request>) -> Told {
         let Some((node, _)) = self.shared.nodes.any(&mut self.rng) else {
             tokio::time::sleep(self.shared.options.pause).await;
@@ -53,7 +51,7 @@ impl Client {
         self.shared.ask(&self.name, node, request).await
     }
 
-    /// Asks one node after the other until the answer is known and final, as a careful system does.
+    /// Retries on random nodes until the outcome is final or the attempts run out.
     pub(super) async fn insist(&mut self, request: &Arc<Request>) -> Told {
         let mut told = Told::Unknown;
         for _ in 0..TRIES {
@@ -66,7 +64,7 @@ impl Client {
         told
     }
 
-    /// Some inspections at these stages, as some node sees them.
+    /// Lists one page of inspections at these stages, using a local read on a random node.
     pub(super) async fn at_stages(&mut self, stages: &[pb::Stage]) -> Vec<pb::Inspection> {
         let request = Request::ListInspections(pb::ListInspectionsRequest {
             stages: stages.iter().map(|stage| (*stage).into()).collect(),
@@ -83,7 +81,7 @@ impl Client {
             .inspections
     }
 
-    /// Insists on a write, and now and then repeats it afterwards.
+    /// Sends a write with retries, and occasionally sends a duplicate afterwards.
     pub(super) async fn write(&mut self, request: Request) -> Told {
         let request = Arc::new(request);
         let told = self.insist(&request).await;
@@ -93,19 +91,19 @@ impl Client {
         told
     }
 
-    /// True so many times of a thousand, and never once the port is calm.
+    /// Returns `true` with the per-mille probability that `rate` selects. Always `false` once the workload winds down.
     pub(super) fn misbehaves(&mut self, share: impl Fn(&Misbehaviour) -> u32) -> bool {
         let draw = self.rng.random_range(0..1000);
         !self.shared.is_calm() && draw < share(&self.shared.options.misbehaviour)
     }
 
-    /// Waits about so long.
+    /// Sleeps for a random time that averages `mean`.
     pub(super) async fn pause(&mut self, mean: Duration) {
         let factor = self.rng.random_range(0.2..1.8);
         tokio::time::sleep(mean.mul_f64(factor)).await;
     }
 
-    /// A context under a request id that was never used.
+    /// Returns a request context with a fresh request id.
     pub(super) fn context(&mut self, source: &str, principal: &str) -> Option<pb::RequestContext> {
         self.ids += 1;
         Some(pb::RequestContext {
@@ -116,16 +114,16 @@ impl Client {
     }
 }
 
-/// Asking again under the same id gives the same refusal: it is the ledger's own.
+/// Returns whether the ledger caches this refusal, so that a retry with the same id is refused again.
 pub fn is_final(reason: &str) -> bool {
-    // A cluster that is still being founded or upgraded does not keep these answers.
+    // These refusals occur during bootstrap or an upgrade and are not cached.
     let passing = [RefusalReason::NotFounded, RefusalReason::VersionNotActive];
     RefusalReason::ALL
         .iter()
         .any(|known| !passing.contains(known) && known.as_str() == reason)
 }
 
-/// Whether asking again would tell nothing new.
+/// Returns whether a retry would have the same outcome.
 pub(super) fn is_known(told: &Told) -> bool {
     match told {
         Told::Applied(_) => true,
@@ -134,7 +132,7 @@ pub(super) fn is_known(told: &Told) -> bool {
     }
 }
 
-/// FNV-1a, 64 bits: a stream of draws for each name.
+/// Derives an RNG stream id from a name, using 64-bit FNV-1a.
 fn stream(name: &str) -> u64 {
     name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

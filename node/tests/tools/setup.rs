@@ -1,4 +1,4 @@
-//! `portcullis setup` in the foreground, from outside the checkout.
+//! Tests `portcullis setup`, run in the foreground from outside the checkout.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -116,7 +116,7 @@ impl Office {
         Ok(String::from_utf8_lossy(&response).into_owned())
     }
 
-    /// Replaces all four certificates with ones that last this long.
+    /// Reissues all four certificates with the given lifetime.
     fn shorten_certificates(&self, lifetime: Duration) {
         let ca = Authority::open(&self.path(CA)).unwrap();
         for name in ["node", "gateway", "worker", "root"] {
@@ -248,7 +248,7 @@ async fn expired_certificates_are_renewed_and_a_running_gateway_loads_its_new_on
     let setup = office.setup("").await;
     assert_eq!(office.run("setup --dir site --renew").await["renewed"], json!([]));
 
-    // The certificate that the gateway started with no longer works, and the node's crash makes it reconnect.
+    // Revoke the gateway's original certificate, then kill the node to force the gateway to reconnect.
     office.run(&format!("pki revoke --dir {CA} system/gateway")).await;
     office.run("setup --dir site --renew").await;
     let before = services(&setup);

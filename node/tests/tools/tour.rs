@@ -1,7 +1,7 @@
-//! The manual's tour, as a reader types it.
+//! Runs the commands in `docs/tour.md`.
 //!
-//! Every `sh` block runs, with the test's own directory and port. A `text` block after it is an excerpt of its output,
-//! in which `...` stands for anything.
+//! Every `sh` block runs, with the test's own directory and port. A `text` block after it is an excerpt of the expected
+//! output, in which `...` is a wildcard.
 
 use std::path::Path;
 
@@ -30,7 +30,7 @@ fn steps(page: &str) -> Vec<Step<'_>> {
     steps
 }
 
-/// Whether the output has the excerpt's parts in order, however it is wrapped and aligned.
+/// Returns whether the output contains the excerpt's parts in order, ignoring wrapping and alignment.
 fn shows(output: &str, excerpt: &str) -> bool {
     let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut parts = excerpt.lines().flat_map(|line| line.split("...")).map(unwrapped);
@@ -39,7 +39,8 @@ fn shows(output: &str, excerpt: &str) -> bool {
         .is_some()
 }
 
-/// Runs commands with the output format of a terminal. Fails if one does, or if they do not print the excerpt.
+/// Runs commands with table output, as on a terminal. Fails if a command fails or the output does not match the
+/// excerpt.
 async fn run(commands: &str, excerpt: &str) -> Result<(), String> {
     let binaries = Path::new(PROGRAM).parent().unwrap().display();
     let mut shell = Command::new("sh");
@@ -68,7 +69,7 @@ async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
     let mut options = Vec::from_iter(start.commands.strip_prefix(START).unwrap().split_whitespace());
     let scratch = tempfile::tempdir().unwrap();
     let dir = scratch.path().join("tour");
-    // The demo's own defaults, which `Demo` would replace.
+    // Restore the command's defaults, which the `Demo` helper would override.
     options.extend(["--history", "36", "--speed", "6"]);
     let demo = Demo::start(&dir, &options).await;
     let endpoint = demo.endpoints[0].clone();
@@ -83,7 +84,7 @@ async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
     let mut exports = String::new();
     for step in steps {
         let (commands, excerpt) = (local(&format!("{exports}{}", step.commands)), local(step.excerpt));
-        // A case changes some time after a file is copied, so a reader looks again. Nothing else is repeated.
+        // Copied files are processed asynchronously, so `show` is retried. All other commands run once.
         if step.commands.lines().all(|line| line.starts_with("portcullis show ")) {
             eventually("the case", async || run(&commands, &excerpt).await).await;
         } else if let Err(why) = run(&commands, &excerpt).await {

@@ -1,4 +1,4 @@
-//! `watchlist` and `evaluate names`, on files.
+//! Tests `watchlist` and `evaluate names` against local files.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Clocks on the wall that are wrong.
+//! Wall-clock skew faults.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::world::World;
 const HOUR_MS: i64 = 3_600_000;
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
-    // A majority of wrong clocks cannot be told from a right one.
+    // Only a minority may be skewed, or the cluster could not determine the correct time.
     let wrong = world.slots.values().filter(|slot| slot.machine.skew() != 0).count();
     if (wrong + 1) * 2 >= world.members().len() {
         return None;

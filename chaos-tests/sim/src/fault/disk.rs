@@ -1,4 +1,4 @@
-//! Disks that fail, fill up, slow down, or have lost or changed what they were given.
+//! Disk faults: I/O errors, a full disk, slow syncs, and lost or corrupted files.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::machine::{Ended, fast};
 use crate::world::World;
 
 const EIO: i32 = 5;
-/// A node that refuses to start does so at once.
+/// How long to watch for a startup failure. A node that detects corruption fails immediately.
 const STARTS_WITHIN: Duration = Duration::from_secs(3);
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
@@ -26,7 +26,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
         Kind::WriteFails => disk.fail_in(None, Call::Write, after, 1, EIO),
         Kind::SyncFails => disk.fail(Call::Sync, after, EIO),
         Kind::SyncFailsOnce => disk.fail_in(Some("raft"), Call::Sync, after, 1, EIO),
-        // A start reads much and syncs folders.
+        // Restart the node, because startup does many reads and syncs directories.
         Kind::FolderSyncFails | Kind::ReadFails => {
             let call = match kind {
                 Kind::ReadFails => Call::Read,
@@ -51,7 +51,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     }))
 }
 
-/// Calls that fail.
+/// Makes disk calls fail.
 struct Failing {
     victim: u64,
     before: u64,
@@ -68,7 +68,7 @@ impl Active for Failing {
     }
 }
 
-/// Syncs that take their time.
+/// Adds latency to syncs.
 struct Slow {
     victim: u64,
     before: u64,
@@ -105,7 +105,7 @@ impl Active for Slow {
     }
 }
 
-/// What is changed while the process is away, and which a start has to cope with.
+/// A change made to the data while the node is down, which the next startup must handle.
 struct AtRest {
     victim: u64,
     starts: u64,
@@ -150,7 +150,7 @@ impl Active for AtRest {
     }
 }
 
-/// A flipped bit in a file. A node that notices refuses to start, and has to be replaced.
+/// Flips a bit in a file. A node that detects the corruption refuses to start and must be replaced.
 struct Damaged {
     victim: u64,
     file: PathBuf,
@@ -175,7 +175,7 @@ impl Damaged {
             .collect();
         let flipped = files.choose(rng).and_then(|file| {
             let mut content = slot.machine.disk.read(file).ok()?;
-            // Where something is written; the rest of a file of the log is room.
+            // Skip trailing zeros, which in a log segment are preallocated space.
             let written = content.iter().rposition(|byte| *byte != 0)? + 1;
             content[rng.random_range(0..written)] ^= 1 << rng.random_range(0..8);
             slot.machine.disk.put(file, content);
@@ -230,7 +230,7 @@ impl Active for Damaged {
         let file = self.file.display();
         match &self.refused {
             Some(why) => Some(format!("{file}: {why}")),
-            // What is not needed, or there twice.
+            // The corrupted data was unused or redundant.
             None => (world.slots[&self.victim].machine.starts() > self.starts)
                 .then(|| format!("{file}: started all the same")),
         }

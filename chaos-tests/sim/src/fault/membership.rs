@@ -1,4 +1,4 @@
-//! Members that come and go, and operators who do the wrong thing.
+//! Membership changes and operator mistakes.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,9 +17,7 @@ use crate::control::{Asked, DESK};
 use crate::network;
 use crate::world::World;
 
-/// No call of an operator takes longer.
 const CALL: Duration = Duration::from_secs(10);
-/// Between two tries.
 const PAUSE: Duration = Duration::from_millis(300);
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
@@ -66,7 +64,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     }
 }
 
-/// Who asks, and under which id.
+/// Builds the context of an operator request.
 fn context(draw: u64) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: "desk".to_owned(),
@@ -75,12 +73,12 @@ fn context(draw: u64) -> Option<pb::RequestContext> {
     })
 }
 
-/// Where the operator asks: every member, one after the other.
+/// Returns the addresses of all members, which the operator tries in turn.
 fn addresses(world: &World) -> Vec<SocketAddr> {
     world.members().into_iter().map(|id| world.address(id)).collect()
 }
 
-/// Asks until the answer is certain, at one node after the other. `None` when it was refused for good.
+/// Retries an RPC on each node in turn. Returns the last error if it is permanent or the attempts run out.
 async fn insist<T>(
     at: Vec<SocketAddr>,
     meters: network::Meters,
@@ -95,25 +93,25 @@ async fn insist<T>(
             Ok(Err(status)) => {
                 last = format!("{:?}: {}", status.code(), status.message());
                 let again = WriteAnswer::from_status(&status).again_after().is_some();
-                // What the cluster does not dare now it may dare later.
+                // A change that the cluster rejects as unsafe now may be accepted later.
                 if !again && status.code() != Code::FailedPrecondition {
                     return Err(last);
                 }
             }
             Err(_) => "no answer".clone_into(&mut last),
         }
-        tracing::info!(last, "the operator asks again");
+        tracing::info!(last, "retrying operator request");
         tokio::time::sleep(PAUSE).await;
     }
     Err(last)
 }
 
-/// A node that is removed, and another one that joins.
+/// Adds a new node and then removes an old one.
 pub(super) struct Replacement {
     removed: Option<u64>,
     asked: Option<Asked<Result<pb::RemoveNodeResponse, String>>>,
     state: State,
-    /// For the report.
+    /// The steps completed so far, for the report.
     done: Option<String>,
 }
 
@@ -126,7 +124,7 @@ enum State {
 }
 
 impl Replacement {
-    /// First a new one joins, then this one is removed, so that there are never fewer voters than before.
+    /// Replaces node `removed`. The new node joins first, so the number of voters never drops below the original.
     pub(super) fn of(removed: u64) -> Self {
         Self {
             removed: Some(removed),
@@ -136,7 +134,7 @@ impl Replacement {
         }
     }
 
-    /// One joins and none is removed.
+    /// Adds a node without removing any.
     fn nobody() -> Self {
         Self {
             removed: None,
@@ -144,10 +142,10 @@ impl Replacement {
         }
     }
 
-    /// Goes on. True when it is done.
+    /// Advances the replacement. Returns `true` once it is complete.
     pub(super) fn tick(&mut self, world: &mut World) -> bool {
         match self.state {
-            // One after the other: a machine has the number of the id that it will be granted.
+            // Nodes join one at a time, so that a machine's number matches the node id it is granted.
             State::Joining(None) if world.joining.is_some() => {}
             State::Joining(None) => {
                 world.joining = Some(world.join());
@@ -195,9 +193,9 @@ impl Replacement {
             }
             Some(asked) => match asked.take() {
                 None => {}
-                // It is decided. Whoever pulled the plug now would take a vote that still counts.
+                // The removal is accepted, but the node's vote still counts, so it must not be killed yet.
                 Some(Ok(_)) => self.state = State::Leaving(node),
-                // It is asked again: the cluster may not have been able to.
+                // Retry, because the failure may be temporary.
                 Some(Err(_)) => self.asked = None,
             },
         }
@@ -222,7 +220,7 @@ impl Replacement {
     }
 }
 
-/// Members that change while everything else goes on.
+/// Membership changes that run concurrently with the workload.
 struct Changes {
     replacements: Vec<Replacement>,
 }
@@ -246,7 +244,7 @@ impl Active for Changes {
     }
 }
 
-/// A node that has lost everything, and whose process is started again under its id. It must not take part.
+/// Restarts a node under its old id with an empty disk. The cluster must reject it.
 struct Wiped {
     victim: u64,
     turned_away: Option<String>,
@@ -264,7 +262,7 @@ impl Wiped {
         slot.spoiled = true;
         slot.machine.disk.wipe();
         slot.machine.store.clear();
-        // One that founds a cluster would found another one.
+        // With `bootstrap` set, the wiped node would create a second cluster.
         slot.machine.configure(|config| config.cluster.bootstrap = false);
         world.start(victim);
         Some(Box::new(Self {
@@ -302,7 +300,7 @@ impl Active for Wiped {
     }
 }
 
-/// A second founding, which has to be refused.
+/// A second bootstrap request, which must be rejected.
 struct FoundedTwice {
     asked: Asked<String>,
     answer: Option<String>,
@@ -345,7 +343,7 @@ impl Active for FoundedTwice {
     }
 }
 
-/// Leadership that goes round.
+/// Transfers leadership repeatedly.
 struct HandOver {
     every: Duration,
     next: Duration,
@@ -407,7 +405,7 @@ impl Active for HandOver {
     }
 }
 
-/// A node that carries no actors for a while.
+/// Drains a node of its actors and later undrains it.
 struct Drain {
     node: u64,
     drained: Asked<Result<(), String>>,
@@ -462,7 +460,7 @@ impl Active for Drain {
     }
 }
 
-/// Snapshots that nobody waited for.
+/// Triggers an unscheduled snapshot on every node.
 struct ForcedSnapshot {
     asked: Vec<Asked<bool>>,
     taken: u32,

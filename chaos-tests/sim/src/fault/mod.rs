@@ -1,8 +1,8 @@
-//! The faults: what can happen, to whom, how it is undone, and what proves that it happened.
+//! Fault injection: choosing victims, applying and healing faults, and confirming that they had an effect.
 //!
-//! A fault is one kind in the table in `fault_kind` and one arm in the file of its family. It begins with [`begin`], moves with
-//! [`Active::tick`], ends with [`Active::end`], and says with [`Active::proof`] what it did; one that did nothing does not
-//! count.
+//! Each fault has a row in the `fault_kind` table and a match arm in its family's module. [`begin`] injects it,
+//! [`ActiveFault::tick`] advances it and [`ActiveFault::end`] heals it. [`ActiveFault::observed_effect`] reports its
+//! effect. A fault without an effect is not counted.
 
 mod clock;
 mod disk;
@@ -20,17 +20,17 @@ use rand_chacha::ChaCha8Rng;
 use crate::fault_kind::{Family, Kind};
 use crate::world::World;
 
-/// A fault that is under way.
+/// A fault in progress.
 pub(crate) trait Active {
-    /// Time has gone by since it began.
+    /// Advances the fault, given the time since it began.
     fn tick(&mut self, _world: &mut World, _since: Duration) {}
-    /// Undoes it.
+    /// Starts healing the fault.
     fn end(&mut self, world: &mut World);
-    /// Is it undone? Asked after [`Active::end`], until it is.
+    /// Drives healing and returns whether it is complete. Polled after [`ActiveFault::end`] until it returns `true`.
     fn over(&mut self, _world: &mut World) -> bool {
         true
     }
-    /// What it did, if it did something. Asked while it is under way and once it is over.
+    /// Describes the fault's effect, if it had any. Called while the fault is active and again after healing.
     fn proof(&mut self, world: &mut World) -> Option<String>;
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn begin(world: &mut World, kind: Kind, draw: u64, lasts: Duration) -
     }
 }
 
-/// Any node whose process serves, the leader excluded.
+/// Picks a random serving node other than the leader.
 fn follower(world: &mut World, rng: &mut ChaCha8Rng) -> Option<u64> {
     let leader = world.leader();
     let up = serving(world);
@@ -54,21 +54,21 @@ fn follower(world: &mut World, rng: &mut ChaCha8Rng) -> Option<u64> {
     others.choose(rng).copied()
 }
 
-/// Any node whose process serves.
+/// Picks a random serving node.
 fn any(world: &mut World, rng: &mut ChaCha8Rng) -> Option<u64> {
     serving(world).choose(rng).copied()
 }
 
-/// Nodes whose process serves.
+/// Returns the nodes that have finished starting and are still running.
 fn serving(world: &mut World) -> Vec<u64> {
     world.statuses().into_keys().collect()
 }
 
-/// May the data of one more node be lost? Of the voters a majority has to keep theirs.
+/// Returns whether the cluster can survive losing one more node's data. A quorum of voters must retain their data.
 fn may_spoil(world: &mut World) -> bool {
     let members = world.members();
     let spoiled = members.iter().filter(|id| world.slots[id].spoiled).count();
     let off = world.slots.values().filter(|slot| !slot.gone && slot.held > 0).count();
-    // Whoever loses two disks before the first was made good loses readings; an operator sees that and waits.
+    // Losing a second disk before re-replication finishes would lose readings, so wait as an operator would.
     (spoiled + 1) * 2 < members.len() && off == 0 && !world.refilling && world.readings_are_on_two_nodes()
 }

@@ -1,4 +1,4 @@
-//! Links that break, slow down, or lose messages.
+//! Network faults: partitions, latency, bandwidth limits and message loss.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::{Active, Kind, any, follower, serving};
 use crate::network::Meter;
 use crate::world::{CLIENTS, World, name};
 
-/// A link in one direction.
+/// A directed link: the sender's and the receiver's host name.
 type Link = (String, String);
 
 pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Duration) -> Option<Box<dyn Active>> {
@@ -22,7 +22,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
     match kind {
         Kind::CutLeader => {
             let leader = world.leader()?;
-            // Clients still reach it: it has to refuse them.
+            // Clients can still reach the isolated leader, which must reject their requests.
             cut(both(leader), world)
         }
         Kind::CutFollower => {
@@ -45,7 +45,7 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
             world,
         ),
         Kind::Ring => {
-            // With three nodes a ring cuts nothing; there the nodes at the ends of a row do not reach each other.
+            // A ring of three is fully connected, so three nodes form a line whose ends cannot reach each other.
             let last = all.len().checked_sub(1)?;
             let apart = |a: usize, b: usize| a.abs_diff(b) > 1 && (all.len() == 3 || a.abs_diff(b) != last);
             let places = 0..all.len();
@@ -113,10 +113,10 @@ fn pair(a: &str, b: &str) -> [Link; 2] {
     [(a.to_owned(), b.to_owned()), (b.to_owned(), a.to_owned())]
 }
 
-/// Links that let nothing through.
+/// Drops all traffic on a set of links.
 struct Cut {
     links: Vec<Link>,
-    /// Broken and whole in turns, each so long.
+    /// For a flapping partition, the toggle interval and the time of the next toggle.
     flaps: Option<(Duration, Duration)>,
     broken: bool,
     breaks: u32,
@@ -156,7 +156,7 @@ impl Cut {
         self.before = self.links.iter().map(|(from, to)| world.meters.of(from, to)).collect();
     }
 
-    /// What was sent into links that let nothing through.
+    /// Accumulates the bytes lost and connections refused while the links are broken.
     fn measure(&mut self, world: &World) {
         if !self.broken {
             return;
@@ -193,7 +193,7 @@ impl Active for Cut {
     }
 }
 
-/// Messages of a node that wait.
+/// Holds back a node's messages until the fault ends.
 struct Held {
     links: Vec<Link>,
     before: u64,
@@ -237,7 +237,7 @@ impl Active for Held {
     }
 }
 
-/// Links that take their time.
+/// Adds latency to a set of links.
 struct Slow {
     links: Vec<Link>,
     most: Duration,
@@ -313,7 +313,7 @@ impl Loss {
     }
 }
 
-/// Bytes that were sent and have not come, so far.
+/// Returns the number of bytes sent but not yet received.
 fn missing(world: &World, links: &[Link]) -> u64 {
     let of = |(from, to): &Link| {
         let meter = world.meters.of(from, to);
@@ -328,7 +328,7 @@ impl Active for Loss {
         for (from, to) in &self.links {
             if from < to {
                 world.sim.set_link_fail_rate(from.as_str(), to.as_str(), 0.0);
-                // A message that is lost breaks the link, until it is repaired.
+                // A lost message leaves the link broken until it is repaired.
                 world.sim.repair(from.as_str(), to.as_str());
             }
         }

@@ -1,4 +1,4 @@
-//! Processes that die, and machines that lose their power.
+//! Process faults: kills, restarts and power loss.
 
 use std::time::Duration;
 
@@ -9,7 +9,6 @@ use rand_chacha::ChaCha8Rng;
 use super::{Active, Kind, any, follower, serving};
 use crate::world::World;
 
-/// How a process ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum How {
     Kill,
@@ -54,7 +53,7 @@ fn end_process(world: &mut World, id: u64, how: How) -> bool {
     }
 }
 
-/// Processes that are gone for a while.
+/// Crashes nodes and restarts them when the fault is healed.
 struct Down {
     victims: Vec<u64>,
     least: Duration,
@@ -99,7 +98,7 @@ impl Active for Down {
     }
 }
 
-/// A node that is killed over and over.
+/// Kills and restarts one node repeatedly.
 struct Storm {
     victim: u64,
     every: Duration,
@@ -134,7 +133,7 @@ impl Active for Storm {
     }
 }
 
-/// Nodes that are asked to stop, one after the other.
+/// Restarts nodes gracefully, one at a time.
 struct InOrder {
     left: Vec<u64>,
     now: Option<(u64, u64)>,
@@ -190,7 +189,7 @@ impl Active for InOrder {
     }
 }
 
-/// A disk that dies between two calls, and with it the machine.
+/// Cuts a machine's power between two disk calls.
 struct AtWrite {
     victim: u64,
     calls: u64,
@@ -230,7 +229,7 @@ impl Active for AtWrite {
     }
 }
 
-/// A node that dies again while it starts.
+/// Cuts a machine's power again while its node is starting.
 struct WhileStarting {
     victim: u64,
     calls: u64,

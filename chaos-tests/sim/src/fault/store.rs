@@ -1,4 +1,4 @@
-//! A personal data store that is deleted, and an operator who relies on the node's report that it is complete again.
+//! Deletes a node's personal data store, then waits, as an operator would, until the node reports it complete again.
 
 use std::time::Duration;
 
@@ -18,13 +18,13 @@ const PAUSE: Duration = Duration::from_millis(50);
 struct StoreLost {
     victim: u64,
     records: usize,
-    /// The size of the log about which the node reports that it lacks nothing.
+    /// The pending status request. If the store is complete, it yields the log size that the report covers.
     report: Option<Asked<Option<u64>>>,
     complete: bool,
 }
 
 pub(super) fn begin(world: &mut World, victim: u64) -> Option<Box<dyn Active>> {
-    // A node that is starting may turn out to be damaged.
+    // Require all nodes to be serving, because a node that is still starting may turn out to be corrupted.
     if !may_spoil(world) || serving(world) != world.members() {
         return None;
     }
@@ -32,7 +32,7 @@ pub(super) fn begin(world: &mut World, victim: u64) -> Option<Box<dyn Active>> {
     let machine = &world.slot(victim).machine;
     let records = stored(machine).len();
     for file in files(machine) {
-        // A failing disk keeps the file, which only makes the fault smaller.
+        // Another fault may make the removal fail, which only means that less data is lost.
         let _ = machine.disk.remove(&file);
     }
     world.refilling = true;
@@ -50,7 +50,7 @@ impl StoreLost {
         let victim = self.victim;
         match self.report.as_ref().map(Asked::take) {
             _ if self.complete => {}
-            // Its removal has waited for the other nodes.
+            // The node was removed, and removal waits until the other nodes have the data.
             _ if world.slot(victim).gone => (self.complete, world.refilling) = (true, false),
             Some(None) => {}
             Some(Some(Some(log_size))) => {

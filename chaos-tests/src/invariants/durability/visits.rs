@@ -9,8 +9,8 @@ use prost::Message as _;
 use super::Record;
 use crate::history::Request;
 
-/// Whether these entries come from one application of a request: its own event, and at most one of each kind that a visit puts
-/// before or after it. Only their consequences stand between them.
+/// Returns whether these entries result from applying a request exactly once. They must be its main event and at most
+/// one of each accompanying visit event, separated only by the cluster's follow-up entries.
 pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
     let events = Vec::from_iter(entries.iter().filter_map(|entry| Some(&record.leaf(*entry)?.event)));
     let accompanies = |pair: &[&Event]| match pair {
@@ -18,7 +18,7 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
         [Event::Selected { .. }, Event::NqrReported { .. }] => true,
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
-        // An exit first ends a visit that only a scanner had opened.
+        // An exit first closes a visit that was opened by a scan, without an announcement.
         [
             Event::VisitClosed {
                 closure: Closure::Unannounced,
