@@ -1,6 +1,6 @@
 //! Country codes in use: ISO 3166-1 alpha-2, and the two that customs adds (`XI` Northern Ireland, `XK` Kosovo).
 //!
-//! A code that is not here is unknown to us and nothing worse: lists change, and traders send `ZZ` for "not known".
+//! An unlisted code is treated as unknown, not as an error: the list changes, and traders send `ZZ` for "not known".
 
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
@@ -17,7 +17,8 @@ const CODES: &str = "\
     SV SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR TT TV TW TZ UA UG UM US UY UZ \
     VA VC VE VG VI VN VU WF WS XI XK YE YT ZA ZM ZW";
 
-/// Each code with the letters of an English name, from the time zone database (public domain) and trade usage.
+/// Each entry is a code followed by a normalised English name. Sources: the time zone database (public domain) and
+/// trade usage.
 const NAMES: &str = "\
     ADandorra AEuae AEunitedarabemirates AFafghanistan AGantiguaandbarbuda AIanguilla ALalbania AMarmenia AOangola \
     AQantarctica ARargentina ATaustria AUaustralia AWaruba AXalandislands AZazerbaijan BAbosniaandherzegovina \
@@ -49,7 +50,7 @@ const NAMES: &str = "\
     USusa UYuruguay UZuzbekistan VAvaticancity VCstvincent VEvenezuela VNvietnam VUvanuatu WFwallisandfutuna WSsamoa \
     XKkosovo YEyemen YTmayotte ZAsouthafrica ZMzambia ZWzimbabwe";
 
-/// The code of a country that is given by its code or its English name.
+/// Returns the country code for a code or an English country name.
 pub(crate) fn named(text: &str) -> Option<&'static str> {
     let letters = text.replace('&', "and");
     let letters = letters.nfkd().filter(|c| c.is_alphanumeric() && !is_combining_mark(*c));
@@ -65,7 +66,7 @@ pub(crate) fn named(text: &str) -> Option<&'static str> {
     })
 }
 
-/// Whether a code is in use.
+/// Returns whether `code` is a known country code.
 pub(crate) fn is_known(code: &str) -> bool {
     code.len() == 2 && CODES.split_ascii_whitespace().any(|known| known == code)
 }

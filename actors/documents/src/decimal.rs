@@ -1,29 +1,30 @@
-//! Decimal numbers as people and spreadsheets write them: with a point or a comma, and with marks between thousands.
+//! Normalises decimal numbers written with a decimal point or comma and optional thousands separators.
 //!
-//! `1.234` and `1,234` are two numbers each. Which one is meant follows from the other numbers of a table, or from nothing; it is never
-//! guessed.
+//! `1.234` and `1,234` are ambiguous. They are accepted only if other numbers in the table determine the decimal mark,
+//! which is never guessed.
 
 use std::borrow::Cow;
 
 /// The decimal separator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DecimalMark {
-    /// `1234.5`; a comma may stand between thousands.
+    /// `1234.5`, with an optional comma as the thousands separator.
     Point,
-    /// `1234,5`; a point may stand between thousands.
+    /// `1234,5`, with an optional point as the thousands separator.
     Comma,
 }
 
-/// Why a text cannot be parsed as a number.
+/// An error from normalising a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NotPlain {
-    /// It is not a number.
+    /// The text is not a valid number.
     Number,
-    /// It is ambiguous: its only mark may be a thousands or a decimal separator.
+    /// The only separator could be either a thousands or a decimal separator.
     Ambiguous,
 }
 
-/// Which mark a number proves, whatever else is known: `12,5` a comma, `1,234.5` a point, `1,234` and `12` nothing.
+/// Infers the decimal mark from `text` alone: a comma for `12,5`, a point for `1,234.5`, and `None` for `1,234` or
+/// `12`.
 pub fn proven_mark(text: &str) -> Option<DecimalMark> {
     let text = ungrouped(text)?;
     let marks: Vec<(usize, char)> = text.char_indices().filter(|(_, c)| matches!(c, '.' | ',')).collect();
@@ -56,10 +57,11 @@ pub fn proven_mark(text: &str) -> Option<DecimalMark> {
     }
 }
 
-/// The number with a point and without other marks, so that it can be parsed. `mark` is what is known of the document.
+/// Rewrites a number with a decimal point and no thousands separators, ready for `str::parse`. `mark` is the document's
+/// decimal mark, if known.
 ///
 /// # Errors
-/// [`NotPlain`].
+/// Fails with [`DecimalError`] if the separators are malformed, ambiguous or contradict `mark`.
 pub fn plain(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, NotPlain> {
     let text = text.trim();
     let is_plain = |c: char| c.is_ascii_digit() || matches!(c, '-' | '+' | 'e' | 'E');
@@ -96,7 +98,7 @@ pub fn plain(text: &str, mark: Option<DecimalMark>) -> Result<Cow<'_, str>, NotP
     .into())
 }
 
-/// Without spaces and apostrophes between thousands; none if they stand anywhere else.
+/// Removes spaces and apostrophes used as thousands separators. Returns `None` if they occur anywhere else.
 fn ungrouped(text: &str) -> Option<Cow<'_, str>> {
     let text = text.trim();
     let parts = |c: char| matches!(c, ' ' | '\u{a0}' | '\u{2009}' | '\u{202f}' | '\'' | '\u{2019}');

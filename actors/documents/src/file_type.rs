@@ -1,28 +1,28 @@
-//! Names the type of a file, so that an error can say what was given instead of what was expected.
+//! Detects file types, so that errors can report which kind of file was supplied by mistake.
 //!
-//! The content decides, never the file name. Only the first and the last 16 KiB are looked at, and nothing is validated: a name
-//! says what a file looks like, not that it can be read.
+//! Detection uses only the first and last 16 KiB of the content, never the file name. Nothing is validated, so a
+//! recognised file may still be unreadable.
 
 use encoding_rs::{Encoding, UTF_8};
 
-/// The name of an `.xlsx` file.
+/// Type name for an `.xlsx` file.
 pub const EXCEL_WORKBOOK: &str = "an Excel workbook";
-/// The name of text with the same number of separators in each line.
+/// Type name for text with the same number of separators in each line.
 pub const CSV_TABLE: &str = "a CSV table";
-/// The name of an ANSI N42.42 document of either edition.
+/// Type name for an ANSI N42.42 document of either edition.
 pub const N42_RECORD: &str = "an N42 radiation record";
-/// The name of a declaration in the WCO Data Model.
+/// Type name for a WCO Data Model declaration.
 pub const WCO_DECLARATION: &str = "a WCO declaration";
-/// The name of XML in no format that is known here.
+/// Type name for XML in an unrecognised format.
 pub const XML_DOCUMENT: &str = "an XML document";
 
-/// The name of a scan in the WCO's Unified File Format, or of the XML inside it.
+/// Type name for a scan in the WCO's Unified File Format, or the XML inside it.
 const UFF_SCAN: &str = "a UFF scan";
 
 /// Bytes inspected at each end of a file.
 const WINDOW: usize = 16 << 10;
 
-/// The type of a file with its article, such as "a TIFF image"; none if it is not recognised.
+/// Returns the file type as a noun phrase, such as "a TIFF image", or `None` if it is not recognised.
 #[must_use]
 pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
     let head = bytes.get(..WINDOW).unwrap_or(bytes);
@@ -35,7 +35,7 @@ pub fn name_of(bytes: &[u8]) -> Option<&'static str> {
         .or_else(|| is_text.then(|| of_text(text.trim_start(), bytes.len() > WINDOW))?)
 }
 
-/// Formats that several types share, told apart by what they hold.
+/// Detects types that share a container format, such as ZIP, by their contents.
 fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
     let holds = |part: &[u8]| {
         [head, tail]
@@ -43,7 +43,7 @@ fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
             .any(|end| end.windows(part.len()).any(|window| window == part))
     };
     if infer::archive::is_zip(head) {
-        // The directory at the end lists the members by name.
+        // The central directory at the end of the archive lists the entry names.
         return Some(if holds(b"xl/workbook.bin") {
             "a binary Excel workbook (.xlsb)"
         } else if holds(b"xl/workbook") || holds(b"xl/worksheets/") {
@@ -68,7 +68,7 @@ fn container(head: &[u8], tail: &[u8]) -> Option<&'static str> {
     infer::archive::is_msi(head).then_some("an old or encrypted Microsoft Office file (such as .xls)")
 }
 
-/// Types identified by their magic bytes.
+/// Detects types by their magic bytes.
 fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
     match head {
         [b'I', b'I', 43, 0, ..] | [b'M', b'M', 0, 43, ..] => return Some("a TIFF image"),
@@ -84,7 +84,7 @@ fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
         "pdf" => "a PDF document",
         "rtf" => "an RTF document",
         "pem" => "a PEM certificate or key",
-        // Some signatures are two letters, with which a text may begin, too.
+        // Some signatures are just two letters, so plain text could match them by accident.
         _ if is_text => return None,
         "tif" => "a TIFF image",
         "png" => "a PNG image",
@@ -110,7 +110,7 @@ fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
     })
 }
 
-/// Types of text. `cut` says that the file goes on after it.
+/// Detects text formats. `truncated` is true if `text` is only the start of the file.
 fn of_text(text: &str, cut: bool) -> Option<&'static str> {
     let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| text.starts_with(prefix));
     if starts(&["<<PMCA SPECTRUM>>"]) {
@@ -136,7 +136,7 @@ fn of_text(text: &str, cut: bool) -> Option<&'static str> {
     }
 }
 
-/// Types of XML and HTML, by the first element that is known: it may stand inside an envelope.
+/// Detects XML and HTML formats by the first recognised element, which may be inside an envelope.
 fn of_markup(text: &str) -> &'static str {
     let mut elements = text.split('<').skip(1).filter_map(|tag| {
         let name = tag
@@ -165,7 +165,7 @@ fn is_json(text: &str) -> bool {
         || after('[').is_some_and(|rest| rest.starts_with(|c: char| "{[]\"".contains(c) || c.is_ascii_digit()))
 }
 
-/// Whether two lines or more all have the same number of some separator outside quotes.
+/// Returns whether there are at least two lines, all with the same number of unquoted separators.
 fn is_table(text: &str, cut: bool) -> bool {
     let whole_lines = text.rsplit_once('\n').filter(|_| cut).map_or(text, |(lines, _)| lines);
     let unquoted: String = whole_lines.split('"').step_by(2).collect();

@@ -1,4 +1,4 @@
-//! The commodity codes and UN numbers in a field, and the goods items that carry all but the first.
+//! Parses fields with one or more commodity codes or UN numbers, and creates extra goods items for all but the first.
 
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::routing::search_key;
@@ -6,24 +6,24 @@ use portcullis_domain::routing::search_key;
 use crate::several::digits;
 use crate::table::code;
 
-/// The most codes, and the most UN numbers, of one row or goods item.
+/// Maximum number of commodity codes per row or goods item. The same limit applies separately to UN numbers.
 pub const CODES_MAX: usize = 100;
-/// Search keys that only say that there is no code.
+/// Placeholders that mean "no code", normalised with `search_key`.
 const NONE: &str = "N NA NO NIL NONE NULL FALSE TBA TBC TBD TBN UNKNOWN PENDING NOTAPPLICABLE NOTAVAILABLE NONDG NODG NOTDG NDG NONHAZ \
     NONHAZARDOUS NOTHAZARDOUS NONDANGEROUS NOTDANGEROUS NOTRESTRICTED NOTREGULATED NONIMO NEIN \u{2013} \u{2014} 无";
-/// Words that stand around codes.
+/// Labels and conjunctions that may appear next to codes.
 const LABELS: &str = "UN HS HTS CODE CODES NO NR AND UND OR CLASS CL IMO IMDG PG I II III PGI PGII PGIII LQ";
 
 fn among(list: &str, word: &str) -> bool {
     word.is_empty() || list.split(' ').any(|one| one.eq_ignore_ascii_case(word))
 }
 
-/// Whether a field only says that it has no value.
+/// Returns whether a field is empty or a placeholder such as `N/A`.
 pub fn says_none(text: &str) -> bool {
     among(NONE, search_key(text).trim_start_matches('0'))
 }
 
-/// The UN numbers of a field, and whether all of it was understood.
+/// Returns the UN numbers in a field, and whether the whole field was parsed.
 pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
     let text = code(text).to_uppercase();
     if says_none(&text) {
@@ -38,7 +38,7 @@ pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
     {
         match word.parse::<u16>() {
             Ok(number @ 1..) if word.len() == 4 => numbers.push(number),
-            // A hazard class, such as the parts of 1.4S.
+            // Allow labels and the parts of a hazard class such as 1.4S.
             _ => is_clear &= among(LABELS, word) || (digits(word) == 1 && word.len() <= 2),
         }
     }
@@ -46,7 +46,7 @@ pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
     (numbers, is_clear)
 }
 
-/// The commodity codes of a field, with their points, and whether all of it was understood.
+/// Returns the commodity codes in a field, including their dots, and whether the whole field was parsed.
 pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
     let is_decimal = |(whole, rest): (&str, &str)| (3..=4).contains(&whole.len()) && rest.len() <= 2;
     if says_none(text) {
@@ -88,7 +88,7 @@ pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
     (all, is_clear)
 }
 
-/// An item for each code and UN number that `first` has not. Their mass is part of that of `first`.
+/// Creates an extra item for each code and UN number not covered by `first`. The whole mass stays with `first`.
 pub fn further_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
     let item = |code: &str, dangerous_goods| GoodsItem {
         commodity_code: code.into(),

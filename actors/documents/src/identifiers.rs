@@ -1,4 +1,4 @@
-//! Collects the values of a document that may identify something, so that holds and watch lists can test all of them.
+//! Collects every potential identifier in a document, for matching against holds and watch lists.
 
 use std::collections::BTreeSet;
 
@@ -11,22 +11,22 @@ use portcullis_domain::text::Text;
 use crate::table::code;
 use crate::unread;
 
-/// The most names and ids of vessels for one container.
+/// Maximum number of vessel names and ids per container.
 const VESSELS_MAX: usize = 32;
-/// The most values that are collected. Bills and seals are taken out of them afterwards.
+/// Limit during collection. Higher than the final limit because bills and seals are removed afterwards.
 const COLLECTED_MAX: usize = 2 * REFERENCES_MAX;
 
-/// The references and vessels in a part of a document. They become the details of a container's routing.
+/// The references and vessels found in part of a document. They are stored in the container's routing details.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Identifiers {
     references: BTreeSet<Text>,
-    /// The log cannot be erased, so these become parties.
+    /// Possible personal data. Stored as salted parties because the decision log cannot be erased.
     personal: BTreeSet<Text>,
     vessels: BTreeSet<Text>,
     is_cut: bool,
 }
 
-/// Returns whether all values had room.
+/// Inserts `values` until `set` has `max` entries. Returns whether all of them fit.
 fn fill(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: usize) -> bool {
     values.into_iter().all(|value| {
         let fits = set.len() < max || set.contains(&value);
@@ -36,7 +36,7 @@ fn fill(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: u
 }
 
 impl Identifiers {
-    /// Adds the references in a field. `is_personal` is asked only if there are some.
+    /// Adds the references in a field. `is_personal` is called only if the field has any.
     pub(crate) fn add(&mut self, text: &str, is_personal: impl FnOnce(&[Text]) -> bool) {
         let text = code(text);
         let keys = references_in(&text);
@@ -68,7 +68,8 @@ impl Identifiers {
         self.is_cut |= !fill(&mut self.vessels, other.vessels.iter().cloned(), VESSELS_MAX);
     }
 
-    /// Gives a complete manifest what it has not yet. Returns a finding if something had no room.
+    /// Adds the identifiers that an otherwise complete `manifest` does not already contain. Returns a finding if a
+    /// limit was exceeded.
     pub(crate) fn store(
         mut self,
         id: &EquipmentId,
@@ -89,7 +90,7 @@ impl Identifiers {
                 self.personal.remove(value.as_str());
             }
         }
-        // Values share a party only if there are too many.
+        // Pack several values into one party only if they would not fit otherwise.
         let room = PARTIES_MAX.saturating_sub(manifest.parties.len());
         let mut values: Vec<String> = Vec::new();
         for value in &self.personal {

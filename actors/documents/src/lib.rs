@@ -1,17 +1,18 @@
-//! Readers of trade documents, and of the file formats that they share with other inputs.
+//! Parsers that turn trade documents into container manifests, and parsers for the underlying file formats.
 //!
-//! Every reader is a pure function from bytes to values, with limits on time and memory.
+//! Every parser is a pure function from bytes to values, with limits on time and memory. Start with `declaration::read`
+//! or `container_list::read`.
 //!
 //! - [`declaration`]: WCO Data Model declarations to manifests
 //! - [`container_list`]: CSV and xlsx lists of containers to manifests
-//! - [`container_numbers`]: the containers that a refused file names
+//! - [`container_numbers`]: recovers the container numbers from a rejected file
 //! - [`number_list`]: the container numbers in pasted text or a spreadsheet
 //! - [`xml`]: a hardened, lenient XML parser
 //! - [`tree`]: XML and JSON as one tree, and paths into it
 //! - [`table`]: CSV and xlsx tables
 //! - [`decimal`]: numbers with a decimal point or comma and thousands separators
 //! - [`file_type`]: file type detection, for errors about files of the wrong type
-//! - [`dangerous_goods`], [`tare`]: reference data that readers and detectors must agree on
+//! - [`dangerous_goods`], [`tare`]: reference data shared by parsers and detectors
 
 pub mod container_list;
 mod country;

@@ -9,24 +9,25 @@ use crate::table::{TableError, sheets};
 
 const EXCERPT_CHARS: usize = 120;
 
-/// A container, or text in which none was found.
+/// A container number, or a piece of text without a valid number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NumberRow {
-    /// Its line, from 1.
+    /// The 1-based line number.
     pub line: u64,
-    /// None for a title, a header or a garbled number.
+    /// The container number, or `None` for a title, header or garbled number.
     pub number: Option<EquipmentId>,
-    /// The start of its line, or the garbled number.
+    /// An excerpt from the start of the line, or the garbled number.
     pub text: String,
 }
 
-/// Returns each container once, and each line that has none. It stops after the line that exceeds `limit` rows.
+/// Returns a row for each distinct container, garbled number and line without a number. Stops after the line that takes
+/// the row count above `limit`.
 ///
 /// # Errors
-/// When the file is neither text nor a readable workbook.
+/// Fails if the file is neither text nor a readable workbook.
 pub fn read(bytes: &[u8], limit: usize) -> Result<Vec<NumberRow>, TableError> {
     let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
-    // Numbers are found across cells, so any separator will do.
+    // The cells are joined before searching, so the choice of separator does not matter.
     for (line, cells) in sheets(bytes, |_| 0)?.into_iter().flat_map(|sheet| sheet.rows) {
         let text = Vec::from_iter(cells.iter().map(str::trim).filter(|cell| !cell.is_empty())).join(", ");
         let row = |number: Option<EquipmentId>, text: &str| NumberRow {
@@ -55,7 +56,8 @@ pub fn read(bytes: &[u8], limit: usize) -> Result<Vec<NumberRow>, TableError> {
     Ok(rows)
 }
 
-/// Whether a word begins like a container number, and is not the start of one of the sorted `numbers`.
+/// Returns whether `word` resembles a container number but is not a prefix of any entry in `numbers`, which must be
+/// sorted.
 fn is_garbled(word: &str, numbers: &[EquipmentId]) -> bool {
     let next = numbers.get(numbers.partition_point(|number| number.as_str() < word));
     (9..=12).contains(&word.len())

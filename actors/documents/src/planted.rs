@@ -1,4 +1,4 @@
-//! Identifiers that tests plant in documents, and where they must arrive.
+//! Test helpers for injecting identifiers into documents and checking that they are screened.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Personal;
@@ -8,7 +8,7 @@ use proptest::test_runner::RngSeed;
 
 use crate::declaration::DeclaredContainer;
 
-/// One case tries every place.
+/// Configures a single proptest case, since each case already tries every position.
 pub(crate) fn config() -> ProptestConfig {
     ProptestConfig {
         cases: 1,
@@ -19,12 +19,12 @@ pub(crate) fn config() -> ProptestConfig {
     }
 }
 
-/// A bill, one with a carrier's code, one in the shape of a container number, and an IMO number.
+/// Generates three bill numbers (plain, with a carrier code, and shaped like a container number) and an IMO number.
 pub(crate) fn values() -> impl Strategy<Value = [String; 4]> {
     ["EXL[0-9]{7}", "EXLU[0-9]{10}", "EXLU[0-9]{7}", "9[0-9]{6}"]
 }
 
-/// Whether a hold or a watch list would find the value, or an officer reads the document.
+/// Returns whether a hold or watch list would match `key`, or the document is flagged for manual review.
 pub(crate) fn is_screened(one: &DeclaredContainer, key: &str) -> bool {
     let (manifest, details) = (&one.manifest, &one.manifest.routing.details);
     let in_party = manifest.parties.iter().any(

@@ -1,4 +1,4 @@
-//! Finds the container numbers in a file that no reader accepts.
+//! Recovers container numbers from files that the parsers reject.
 
 use std::collections::BTreeSet;
 
@@ -7,14 +7,15 @@ use portcullis_domain::equipment::EquipmentId;
 
 use crate::table;
 
-/// The most numbers that are taken from one file.
+/// Maximum number of container numbers returned per file.
 const NUMBERS_MAX: usize = 100_000;
-/// The most separators in a row within a number.
+/// Maximum number of consecutive separators within a container number.
 const GAP_MAX: usize = 4;
 
-/// The distinct numbers in the shape of ISO 6346 in a file of any type, sorted; at most 100,000.
+/// Returns up to 100,000 distinct ISO 6346 container numbers from a file of any type, sorted.
 ///
-/// A number that touches other letters or digits, or has unusual separators, counts only if its check digit is right.
+/// A number that is adjacent to other letters or digits, or has unusual separators, is accepted only if its check digit
+/// is correct.
 pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
     let mut found = BTreeSet::new();
     let mut search = |bytes: &[u8]| {
@@ -33,7 +34,7 @@ pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
     Vec::from_iter(found)
 }
 
-/// Without zeros, UTF-16 and UTF-32 read as ASCII also inside a binary file.
+/// Converts bytes to ASCII. Dropping NUL bytes makes UTF-16 and UTF-32 text searchable, even inside a binary file.
 fn ascii(bytes: &[u8]) -> String {
     let narrow = |c: char| match c {
         '\0' => None,
@@ -54,7 +55,8 @@ fn from_ebcdic(byte: u8) -> u8 {
     }
 }
 
-/// Tags become line breaks, since formatting may divide a number anywhere. Character references are resolved.
+/// Resolves character references and replaces tags with line breaks. The scan allows line breaks anywhere in a number,
+/// because formatting tags may split it at any point.
 fn without_markup(text: &str) -> String {
     let pieces = text
         .split('<')

@@ -1,12 +1,12 @@
-//! Splits a field that holds several bills, seals or containers. One number that is written in groups stays whole.
+//! Splits a field that holds several bills, seals or containers. A single number written in digit groups is not split.
 
 use portcullis_domain::equipment::EquipmentId;
 
 use crate::table::code;
 
-/// The most containers in one field.
+/// Maximum number of containers in one field.
 const CONTAINERS_MAX: usize = 200;
-/// What stands between numbers, but also within one or within a name. The widest separators come first.
+/// Separators that may also occur inside a number or name. They are tried in order, strongest first.
 const SEPARATORS: [&str; 14] = [
     "|", " and ", " AND ", " und ", "&", "+", " / ", " - ", "\u{2013}", "\\", "/", ":", ". ", " ",
 ];
@@ -15,7 +15,7 @@ pub(crate) fn digits(text: &str) -> usize {
     text.bytes().filter(u8::is_ascii_digit).count()
 }
 
-/// The bills or seals of a field, each on one line.
+/// Splits a field into bill or seal numbers, collapsing the whitespace in each.
 pub(crate) fn numbers(text: &str) -> Vec<String> {
     let is_group =
         |(at, group): (usize, &str)| digits(group) == group.len() && (group.len() == 3 || (at == 0 && group.len() < 3));
@@ -30,7 +30,7 @@ pub(crate) fn numbers(text: &str) -> Vec<String> {
     all
 }
 
-/// Whether there are several parts, and each can be a number on its own.
+/// Returns whether there are several parts and each looks like a complete number.
 fn are_whole(parts: &[&str]) -> bool {
     let is_whole = |part: &&str| {
         let is_alike = parts.iter().take(2).all(|other| other.get(..1) == part.get(..1));
@@ -68,7 +68,7 @@ fn split(text: &str, separators: &[&str], all: &mut Vec<String>) {
     }
 }
 
-/// The further numbers that `EXL2600124/25/26` may stand for.
+/// Expands the abbreviated numbers in a list such as `EXL2600124/25/26`. Full numbers are not yielded.
 pub(crate) fn abbreviated(text: &str) -> impl Iterator<Item = String> {
     let mut whole = "";
     text.split(['/', ',', '&', '+']).map(str::trim).filter_map(move |part| {
@@ -81,7 +81,7 @@ pub(crate) fn abbreviated(text: &str) -> impl Iterator<Item = String> {
     })
 }
 
-/// The containers of a field that has several numbers of ISO 6346 and nothing else.
+/// Parses a field that consists solely of two or more ISO 6346 container numbers.
 pub(crate) fn containers(text: &str) -> Option<Vec<EquipmentId>> {
     let text = code(Some(text).filter(|text| text.len() >= 22)?).to_uppercase();
     let words = text.split(|c: char| !c.is_alphanumeric());

@@ -1,8 +1,8 @@
-//! Tables as programs and spreadsheets save them: Excel workbooks, or text with commas, semicolons or tabs, in UTF-8 or UTF-16,
-//! with a title above the header, columns in any order, and decimals after a point or a comma.
+//! Reads tables from Excel workbooks or from UTF-8 or UTF-16 text delimited by commas, semicolons or tabs. Accepts a
+//! title above the header, columns in any order, and a decimal point or comma.
 //!
-//! Columns are found by their names, and the separator or sheet is the one with which the names are found. What can mean two things
-//! (`1.234`) is decided by the other numbers of the table, or refused with its line; it is never guessed.
+//! Columns are located by name, and the separator or sheet that yields those names is selected. An ambiguous number
+//! such as `1.234` is resolved from the table's other numbers or rejected with its line number; it is never guessed.
 #![allow(clippy::missing_errors_doc, reason = "the errors describe themselves")]
 
 mod annotations;
@@ -26,10 +26,10 @@ use self::header::{Header, folded};
 pub(crate) use self::sheet::{Sheet, no_header, sheets};
 pub(crate) use self::workbook::inflate_parts;
 
-/// Separators that are looked for, with their names.
+/// Candidate column separators, with their names for error messages.
 const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs"), (b'|', "bars")];
 
-/// Why a file cannot be read as a table with the required columns.
+/// An error from reading a table or locating its required columns.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TableError {
     /// Not text in a supported encoding.
@@ -38,7 +38,7 @@ pub enum TableError {
     /// There is no header.
     #[error("there is no header with the columns {wanted}; the first line is {found:?}")]
     Header {
-        /// Some of the columns that are needed.
+        /// Some of the required columns.
         wanted: String,
         /// The first line, shortened.
         found: String,
@@ -46,31 +46,31 @@ pub enum TableError {
     /// Columns are missing.
     #[error("line {line}: there is no column {missing}; the columns, separated by {separator}, are {found}")]
     Column {
-        /// Line of the header, from 1.
+        /// The header's 1-based line number.
         line: u64,
-        /// Those that are missing.
+        /// The missing columns.
         missing: String,
         /// The column separator.
         separator: &'static str,
-        /// Those that were found, shortened.
+        /// The columns found, truncated.
         found: String,
     },
     /// A row cannot be split into cells.
     #[error("{0}; check the quotes")]
     Quotes(String),
-    /// A row has another length than the header.
+    /// A row's length differs from the header's.
     #[error("line {line} has {found} values and the header has {wanted} columns; {hint}")]
     Length {
-        /// Line, from 1.
+        /// The 1-based line number.
         line: u64,
-        /// Values in it.
+        /// The number of values in the row.
         found: usize,
-        /// Columns.
+        /// The number of columns in the header.
         wanted: usize,
         /// A hint at the likely cause.
         hint: &'static str,
     },
-    /// Numbers contradict each other.
+    /// The table mixes decimal points and decimal commas.
     #[error(
         "line {}, column {:?}: {:?} has a decimal point, but {:?} in line {}, column {:?} has a decimal comma; \
          use one decimal separator throughout",
@@ -88,27 +88,27 @@ pub enum TableError {
     /// A damaged workbook.
     #[error("the Excel workbook cannot be read: {0}; save it again, or as CSV")]
     Workbook(String),
-    /// A workbook beyond a limit.
+    /// The workbook exceeds a size limit.
     #[error("the Excel workbook has more than {limit} {what}; save the table as CSV")]
     WorkbookSize {
-        /// What there is too much of.
+        /// The quantity that exceeds the limit.
         what: &'static str,
         /// The limit.
         limit: u64,
     },
-    /// Columns are missing from the sheet that has the most of them.
+    /// Columns are missing from the best-matching sheet.
     #[error("sheet {sheet:?}, row {line}: there is no column {missing}; the columns are {found}")]
     SheetColumn {
         /// Name of the sheet, shortened.
         sheet: String,
-        /// Row of the header, from 1.
+        /// The header's 1-based row number.
         line: u64,
-        /// Those that are missing.
+        /// The missing columns.
         missing: String,
-        /// Those that were found, shortened.
+        /// The columns found, truncated.
         found: String,
     },
-    /// Two sheets have the columns.
+    /// Two sheets both have the required columns.
     #[error(
         "the sheets {0:?} and {1:?} both have the columns, and only one table is read; remove one, even if it is hidden, or join them"
     )]
@@ -116,7 +116,7 @@ pub enum TableError {
 }
 
 impl TableError {
-    /// `split_number` says that a decimal comma may have been taken for a separator.
+    /// Creates a `Length` error. Set `split_number` if a decimal comma may have been mistaken for a column separator.
     pub(crate) fn length(line: u64, found: usize, wanted: usize, split_number: bool) -> Self {
         let hint = match split_number {
             true => "numbers with a decimal comma need semicolons between the columns, or quotes",
@@ -131,10 +131,10 @@ impl TableError {
     }
 }
 
-/// A cell, for messages.
+/// A cell's location and content, for error messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
-    /// Line, from 1.
+    /// The 1-based line number.
     pub line: u64,
     /// Name of the column.
     pub column: String,
@@ -142,13 +142,13 @@ pub struct Place {
     pub value: String,
 }
 
-/// A table whose columns were found.
+/// A parsed table that has all required columns.
 #[derive(Debug)]
 pub struct Table {
-    /// The names in the header, as they are written.
+    /// The raw column names.
     header: Vec<String>,
     rows: Vec<(u64, csv::StringRecord)>,
-    /// None in a workbook.
+    /// `None` for a workbook.
     separator: Option<u8>,
     mark: Option<DecimalMark>,
 }
@@ -156,19 +156,19 @@ pub struct Table {
 /// A row of a table.
 #[derive(Debug, Clone, Copy)]
 pub struct Row<'t> {
-    /// Its line, from 1.
+    /// The 1-based line number.
     pub line: u64,
     record: &'t csv::StringRecord,
     table: &'t Table,
 }
 
 impl Table {
-    /// Reads a table that has these columns, besides others.
+    /// Reads a table that has at least the `required` columns.
     pub fn read(bytes: &[u8], wanted: &[&str]) -> Result<Self, TableError> {
         match file_type::name_of(bytes) {
             Some(file_type::EXCEL_WORKBOOK) => Self::of_workbook(bytes, wanted),
             Some(file_type::CSV_TABLE) | None => Self::of_text(bytes, wanted),
-            // A title may look like the beginning of something else.
+            // Try parsing anyway: a title line may resemble another format's signature.
             Some(other) => Self::of_text(bytes, wanted).map_err(|error| match error {
                 TableError::Text(_) | TableError::Header { .. } | TableError::Column { .. } => {
                     TableError::FileType(other)
@@ -257,24 +257,24 @@ impl Table {
         })
     }
 
-    /// The names of the columns, as they are written.
+    /// Returns the raw column names.
     pub fn header(&self) -> &[String] {
         &self.header
     }
 
-    /// Where each column is, by its name in lower case without spaces.
+    /// Returns the index of each column, keyed by its name in lower case without spaces.
     pub fn places(&self) -> BTreeMap<String, usize> {
         let names = self.header.iter().map(|name| folded(name)).enumerate().rev();
         names.map(|(at, name)| (name, at)).collect()
     }
 
-    /// Where the column of this name is.
+    /// Returns the index of the column called `name`.
     pub fn column(&self, name: &str) -> Option<usize> {
         let wanted = folded(name);
         self.header.iter().position(|found| folded(found) == wanted)
     }
 
-    /// The rows that are not empty.
+    /// Iterates over the non-empty rows.
     pub fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.rows.iter().map(|(line, record)| Row {
             line: *line,
@@ -283,7 +283,7 @@ impl Table {
         })
     }
 
-    /// Finds out from the numbers in these columns whether decimals stand after a point or a comma.
+    /// Infers the table's decimal mark from the numbers in `columns`.
     pub fn learn_marks(&mut self, columns: impl Iterator<Item = usize> + Clone) -> Result<(), TableError> {
         let (mut point, mut comma) = (None, None);
         for row in self.rows() {
@@ -307,26 +307,26 @@ impl Table {
 }
 
 impl<'t> Row<'t> {
-    /// The cell of a column, without white space around it and the zero bytes that fill up fixed widths.
+    /// Returns a cell's text, trimmed of whitespace and the NUL padding of fixed-width fields.
     pub fn text(self, column: usize) -> &'t str {
         let filler = |c: char| c.is_whitespace() || c == '\0';
         self.record.get(column).unwrap_or_default().trim_matches(filler)
     }
 
-    /// The cell as a number.
+    /// Parses a cell as a number.
     pub fn number(self, column: usize) -> Result<f64, NotPlain> {
         plain(self.text(column), self.table.mark)?
             .parse()
             .map_err(|_| NotPlain::Number)
     }
 
-    /// An identifier or a code: accents composed, full-width characters narrow, and without the `.0` of programs that take it for a
-    /// number.
+    /// Returns a cell as a normalised identifier or code. Composes accents, converts full-width characters, and strips
+    /// the `.0` that spreadsheets append to numeric cells.
     pub fn code(self, column: usize) -> Cow<'t, str> {
         code(self.text(column))
     }
 
-    /// The cell, for a message.
+    /// Returns a cell's location and content, for an error message.
     pub fn place(self, column: usize) -> Place {
         Place {
             line: self.line,
@@ -336,7 +336,7 @@ impl<'t> Row<'t> {
     }
 }
 
-/// A text as [`Row::code`] gives it.
+/// Normalises `text` as described for [`Row::code`].
 pub(crate) fn code(text: &str) -> Cow<'_, str> {
     if !text.is_ascii() {
         return Cow::Owned(text.nfkc().collect::<String>().trim().to_owned());
@@ -350,7 +350,7 @@ pub(crate) fn code(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// The decimal separator of a file, from the first number that proves a point and the first that proves a comma.
+/// Determines a file's decimal mark, given the first cells with an unambiguous decimal point and decimal comma.
 pub(crate) fn decimal_mark(
     point: Option<Place>,
     comma: Option<Place>,
@@ -393,7 +393,7 @@ mod tests {
 
     const WANTED: [&str; 3] = ["Name", "Net Mass", "Price"];
 
-    /// Names, masses and prices of a table.
+    /// Parses a table into (name, mass, price) rows.
     fn cells(bytes: &[u8]) -> Result<Vec<(String, f64, f64)>, TableError> {
         let mut table = Table::read(bytes, &WANTED)?;
         let at = WANTED.map(|name| table.column(name).unwrap());

@@ -1,6 +1,6 @@
-//! The mass of an empty container.
+//! Estimates and validates the tare, the mass of an empty container.
 //!
-//! A reader that subtracts the tare from a stated total must use the same value as the weighbridge.
+//! A parser that subtracts the tare from a stated total must use the same value as the weighbridge check.
 
 use portcullis_domain::manifest::Manifest;
 
@@ -9,23 +9,25 @@ use portcullis_domain::manifest::Manifest;
 pub struct Estimate {
     /// The mass, in grams.
     pub mass_g: u64,
-    /// Its standard deviation, in grams.
+    /// The standard deviation, in grams.
     pub sigma_g: u64,
 }
 
-/// Whether a tare lies between that of a 10-foot box and that of a heavy flat rack or tank. The bounds are working values.
+/// Returns whether a tare is in the range from a 10-foot container to a heavy flat rack or tank. The bounds are working
+/// estimates.
 pub fn is_plausible(grams: u64) -> bool {
     (500_000..=15_000_000).contains(&grams)
 }
 
-/// Whether a gross mass is the sum of a container's tare and a net mass, apart from rounding. All are in grams.
+/// Returns whether `gross` equals `tare` plus `net`, allowing for rounding. All values are in grams.
 pub fn is_included(gross: u64, tare: u64, net: u64) -> bool {
     let in_tenths_of_tonnes = [gross, tare, net].iter().all(|grams| grams % 100_000 == 0);
     let rounding = if in_tenths_of_tonnes { 100_000 } else { 20_000 };
     is_plausible(tare) && net > 0 && gross.abs_diff(tare.saturating_add(net)) <= rounding
 }
 
-/// The declared tare if it is plausible, else the typical one for the length (the first character of the ISO 6346 size code).
+/// Returns the declared tare if it is plausible, otherwise a typical tare for the container's length (the first
+/// character of the ISO 6346 size code).
 pub fn estimate(manifest: &Manifest) -> Estimate {
     let declared = manifest.tare_mass_g.filter(|grams| is_plausible(*grams));
     let (mass_g, sigma_g) = match (declared, manifest.size_type.chars().next()) {

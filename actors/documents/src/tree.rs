@@ -1,4 +1,4 @@
-//! An XML or JSON document, or a row of a table, as one kind of tree.
+//! A common tree representation for XML documents, JSON documents and table rows.
 
 mod json;
 mod path;
@@ -11,29 +11,29 @@ use crate::xml::{Element, Limits, Source, XmlError};
 /// An element, an attribute (whose name starts with `@`), or a JSON member. Each item of a JSON array has the array's name.
 #[derive(Debug)]
 pub struct Node {
-    /// Without a namespace prefix.
+    /// The name, without a namespace prefix.
     pub name: String,
-    /// Trimmed.
+    /// The trimmed text content.
     pub text: String,
-    /// Attributes first.
+    /// The child nodes, with attributes first.
     pub children: Vec<Self>,
-    /// For readers that account for all of a document.
+    /// Lets a parser track and report the content that it did not use.
     pub usage: Cell<Usage>,
 }
 
-/// What a reader has made of a node's text.
+/// How completely a parser has processed a node's text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Usage {
-    /// Nothing.
+    /// Not processed.
     Unread,
-    /// It was read as a code, so names and references in it still have to be screened.
+    /// Parsed as a code. Names and references in the text still have to be screened.
     Code,
-    /// All of it is accounted for.
+    /// Fully processed.
     Complete,
 }
 
 impl Node {
-    /// An unread node.
+    /// Creates an unread node.
     pub fn new(name: &str, text: &str, children: Vec<Self>) -> Self {
         Self {
             name: name.to_owned(),
@@ -43,7 +43,7 @@ impl Node {
         }
     }
 
-    /// A nameless root with a child for each cell.
+    /// Creates an unnamed root with one child per cell.
     pub fn of_row(columns: &[String], cells: &[String]) -> Self {
         let children = columns
             .iter()
@@ -52,10 +52,10 @@ impl Node {
         Self::new("", "", children.collect())
     }
 
-    /// The root of an XML document.
+    /// Parses an XML document and returns its root.
     ///
     /// # Errors
-    /// If it is malformed or exceeds a limit.
+    /// Fails if the document is malformed or exceeds a limit.
     pub fn of_xml(bytes: &[u8], limits: &Limits) -> Result<Self, XmlError> {
         let source = Source::decode(bytes, limits)?;
         let document = source.parse(limits)?;
@@ -69,7 +69,7 @@ impl Node {
         Self::new(element.name, &element.text, children.collect())
     }
 
-    /// Records a use, unless a more complete one is on record.
+    /// Raises the node's usage to at least `usage`.
     pub fn mark(&self, usage: Usage) {
         self.usage.set(self.usage.get().max(usage));
     }

@@ -1,4 +1,5 @@
-//! Accounts for a whole input (P20): a reader registers every place that has content, marks what it uses, and gets findings for the rest.
+//! Ensures that no input is silently dropped (invariant P20). A parser registers every location with content and marks
+//! those that it uses. The rest become findings.
 
 use std::collections::BTreeMap;
 
@@ -6,22 +7,24 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, TEXT_MAX};
 use portcullis_domain::routing::{Bill, BillNo};
 
-/// The most findings of each code that one account gives. The last one counts those that are left out.
+/// Maximum findings per code from one tracker. The last finding reports how many were omitted.
 const FINDINGS_MAX: usize = 10;
 
-/// What unused content at a kind of place can be.
+/// How unused content could affect screening.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Relevance {
-    /// It cannot affect screening, such as a telephone number or a stowage position. Only a reader's explicit list says so.
+    /// Cannot affect screening, such as a telephone number or a stowage position. Parsers must list such fields
+    /// explicitly.
     Irrelevant,
-    /// A value that names neither a party nor goods, such as a second mass. It is reported.
+    /// A value that identifies neither a party nor goods, such as a second mass. Reported as a finding.
     Value,
-    /// It may name a party or goods. It is reported, and keeps the container from a release without an officer.
+    /// Text that may identify a party or goods. Reported as a finding that blocks release until an officer reviews it.
     Text,
 }
 
 impl Relevance {
-    /// For a place that the reader does not know: anything with a word of three letters may be a name. `MAEU123456` is no word.
+    /// Classifies the content of an unrecognised field. Any word of three or more letters may be a name, but a code
+    /// such as `MAEU123456` is not a word.
     pub fn of_unknown(content: &str) -> Self {
         let is_word = |token: &str| {
             let letters_max = match token.bytes().filter(u8::is_ascii_digit).count() {
@@ -40,7 +43,8 @@ impl Relevance {
     }
 }
 
-/// The unused places of an input, or of the part of it that concerns one container. `P` identifies a place, in reading order.
+/// Tracks unused content in an input, or in the part for one container. `P` identifies a location and sorts in reading
+/// order.
 #[derive(Debug, Clone)]
 pub struct Account<P> {
     unused: BTreeMap<P, Relevance>,
@@ -55,25 +59,26 @@ impl<P> Default for Account<P> {
 }
 
 impl<P: Ord> Account<P> {
-    /// Registers a place that has content. It counts as unused until it is marked.
+    /// Registers a location that has content. The location is unused until `mark_used` is called.
     pub fn register(&mut self, place: P, relevance: Relevance) {
         if relevance != Relevance::Irrelevant {
             self.unused.insert(place, relevance);
         }
     }
 
-    /// What is registered for a place that is not marked as used.
+    /// Returns the relevance of `location` if it is registered and still unused.
     pub(crate) fn unused(&self, place: &P) -> Option<Relevance> {
         self.unused.get(place).copied()
     }
 
-    /// Marks a place whose content is part of the result.
+    /// Records that the content at `location` is included in the result.
     pub fn mark_used(&mut self, place: &P) {
         self.unused.remove(place);
     }
 
-    /// One finding for each kind of unused place, text first. `describe` gives its field, such as `FTX+AAA`, and its position, such
-    /// as `segment 12`. Findings go into the log, which cannot be erased, so they never quote the content.
+    /// Returns one finding per unused field, text first. `describe` maps a location to its field, such as `FTX+AAA`,
+    /// and its position, such as `segment 12`. Findings never quote the content, because the decision log cannot be
+    /// erased.
     pub fn findings(&self, describe: impl Fn(&P) -> (String, String)) -> Vec<Finding> {
         let kinds = [
             (
@@ -104,20 +109,20 @@ impl<P: Ord> Account<P> {
     }
 }
 
-/// The words of a text that have three letters or more and no digit. `PO4711 AB` has none.
+/// Yields the words with at least three letters and no digits. `PO4711 AB` has none.
 pub fn words(content: &str) -> impl Iterator<Item = &str> {
     let is_word = |word: &&str| word.chars().all(char::is_alphabetic) && (word.len() >= 3 || !word.is_ascii());
     content.split(|c: char| !c.is_alphanumeric()).filter(is_word)
 }
 
-/// Whether something is more than a code of three letters or a reference.
+/// Returns whether `content` is free text rather than a three-letter code or a reference.
 pub fn is_prose(content: &str) -> bool {
     words(content)
         .enumerate()
         .any(|(at, word)| at > 0 || word.len() > 3 || !word.is_ascii())
 }
 
-/// Whether it has several words between spaces, which an identifier has not.
+/// Returns whether `content` has several space-separated words, and so is not an identifier.
 pub fn is_phrase(content: &str) -> bool {
     content
         .split_whitespace()
@@ -126,7 +131,7 @@ pub fn is_phrase(content: &str) -> bool {
         .is_some()
 }
 
-/// Keeps at most `max` findings, and those about unread text before all others.
+/// Truncates `findings` to `max` entries, giving priority to unread-text findings.
 pub fn truncate(findings: &mut Vec<Finding>, max: usize) {
     if findings.len() > max {
         findings.sort_by_key(|finding| finding.code != FindingCode::TextUnread);
@@ -134,7 +139,7 @@ pub fn truncate(findings: &mut Vec<Finding>, max: usize) {
     }
 }
 
-/// The finding about a text that is longer than a manifest may hold.
+/// Builds the finding for a text that exceeds the manifest's length limit.
 pub fn cut_off(field: &str) -> Finding {
     let detail = format!(
         "a text is longer than {TEXT_MAX} characters or bytes, and its end was not screened; read the original"
@@ -142,7 +147,7 @@ pub fn cut_off(field: &str) -> Finding {
     Finding::new(FindingCode::TextUnread, field, detail)
 }
 
-/// Keeps as many parties as a manifest may hold, and returns the finding if there were more.
+/// Truncates `parties` to the manifest limit. Returns a finding if any were dropped.
 pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
     (parties.len() > PARTIES_MAX).then(|| {
         parties.truncate(PARTIES_MAX);
@@ -151,7 +156,8 @@ pub fn limit_parties<T>(parties: &mut Vec<T>, field: &str) -> Option<Finding> {
     })
 }
 
-/// The value of a party in at most [`TEXT_MAX`] bytes, and whether it is whole. The address is cut before the name.
+/// Encodes a party in at most [`TEXT_MAX`] bytes, truncating the address before the name. The flag is true if nothing
+/// was truncated.
 pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
     fn cut(text: &str, bytes: usize) -> &str {
         (0..=bytes.min(text.len()))
@@ -159,7 +165,7 @@ pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
             .find_map(|end| text.get(..end))
             .unwrap_or_default()
     }
-    // Two separators and the country.
+    // Reserve space for two separators and the country code.
     let room = TEXT_MAX - 4;
     let name = cut(party.name, room);
     let fitted = PartyDetails {
@@ -170,7 +176,8 @@ pub fn party_value(party: PartyDetails<'_>) -> (String, bool) {
     (fitted.to_value(), fitted == party)
 }
 
-/// A bill of lading; none for a placeholder such as `1`, `000` or `TBA`, which would link unrelated containers.
+/// Parses a bill of lading number. Returns `None` for a placeholder such as `1`, `000` or `TBA`, which would link
+/// unrelated containers.
 pub fn bill(written: &str, house: bool) -> Option<Bill> {
     let number = BillNo::new(written).ok()?;
     let key = number.as_str().trim_start_matches('0');

@@ -1,4 +1,4 @@
-//! Builds commands and values for a cluster of one node. Callers change single fields with struct update syntax.
+//! Builds commands and values for a single-node cluster. Callers override individual fields with struct update syntax.
 
 use std::fmt::Debug;
 use std::str::FromStr;
@@ -19,14 +19,14 @@ use portcullis_domain::version::Version;
 pub const NODE: NodeId = NodeId(1);
 /// The boot id of that node's process.
 pub const BOOT: BootId = BootId(1);
-/// The cluster id of tests.
+/// The cluster id used in tests.
 pub const CLUSTER: ClusterId = ClusterId([1; 16]);
 
 pub(crate) fn parse<T: FromStr<Err: Debug>>(name: &str) -> T {
     name.parse().expect("the caller passes a valid name")
 }
 
-/// Creates a cluster at version 1, and brings up its node with the newest binary.
+/// Returns the commands that bootstrap a cluster at version 1 and register its node with the newest binary.
 pub fn bootstrap(cluster: ClusterId, policy: Policy) -> [ClusterCommand; 2] {
     let policy = policy.into();
     let node_up = ClusterCommand::NodeUp {
@@ -39,7 +39,7 @@ pub fn bootstrap(cluster: ClusterId, policy: Policy) -> [ClusterCommand; 2] {
     [ClusterCommand::Found { cluster, policy }, node_up]
 }
 
-/// Places all fusion shards, and then the `others`, on the node.
+/// Returns the commands that place all fusion shards, followed by `others`, on the node.
 pub fn placements(others: impl IntoIterator<Item = ActorKey>) -> impl Iterator<Item = ClusterCommand> {
     let keys = (0..FUSION_SHARDS).map(ActorKey::Fusion).chain(others);
     keys.map(|key| ClusterCommand::Place {
@@ -50,12 +50,12 @@ pub fn placements(others: impl IntoIterator<Item = ActorKey>) -> impl Iterator<I
     })
 }
 
-/// The name of a lane's device of this kind.
+/// Returns the id of the lane's device of the given kind.
 pub fn device_id(lane: LaneId, kind: DeviceKind) -> DeviceId {
     parse(&format!("{lane}-{kind}"))
 }
 
-/// A scheduled lane with these sensors and a controller.
+/// Builds a scheduled lane with the given sensors and a controller.
 pub fn lane(id: LaneId, terminal: &str, sensors: &[Modality]) -> LaneSpec {
     let kinds = sensors.iter().copied().map(DeviceKind::Sensor);
     let devices = kinds.chain([DeviceKind::Controller]).map(|kind| DeviceSpec {
@@ -73,7 +73,7 @@ pub fn lane(id: LaneId, terminal: &str, sensors: &[Modality]) -> LaneSpec {
     }
 }
 
-/// An announcement without deadlines, priority or findings.
+/// Builds an announcement without deadlines, priority or findings.
 pub fn announcement(equipment: EquipmentId, terminal: &str, manifest: Manifest) -> Announcement {
     Announcement {
         equipment,
@@ -86,12 +86,12 @@ pub fn announcement(equipment: EquipmentId, terminal: &str, manifest: Manifest) 
     }
 }
 
-/// A weight of evidence for narcotics alone, in milli-decibans.
+/// Builds weights of evidence for narcotics only. `weight` is in milli-decibans.
 pub fn narcotics(weight: i32) -> Weights {
     Weights::ZERO.with(ThreatFamily::Narcotics, weight)
 }
 
-/// Evidence of one clear sample, without readings or findings.
+/// Builds evidence with one clear sample and no readings or findings.
 pub fn evidence(modality: Modality, captured_at: Timestamp, weights: Weights) -> Evidence {
     Evidence {
         modality,
@@ -110,7 +110,8 @@ pub fn evidence(modality: Modality, captured_at: Timestamp, weights: Weights) ->
     }
 }
 
-/// One reading of a lane's sensor. The ledger refuses a `sequence` that the sensor has used as a replay.
+/// Builds a range with one sensor reading. `sequence` must be new for the sensor, or the ledger refuses the reading as
+/// a replay.
 pub fn reading(lane: LaneId, modality: Modality, sequence: u64) -> ReadingRange {
     ReadingRange {
         device: device_id(lane, DeviceKind::Sensor(modality)),
@@ -120,7 +121,7 @@ pub fn reading(lane: LaneId, modality: Modality, sequence: u64) -> ReadingRange 
     }
 }
 
-/// The conclusion that the fusion shard would propose under the policy with this digest.
+/// Builds the conclusion that the fusion shard would propose under `policy`.
 pub fn conclusion(ledger: &Ledger, case: &Inspection, policy: Digest) -> ActorBody {
     let rules = ledger.policy_of(&policy).expect("the ledger has this policy");
     let case = case.as_judged_by(policy);

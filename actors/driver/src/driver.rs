@@ -24,9 +24,9 @@ use crate::build::{self, parse};
 /// 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp(1_767_225_600_000);
 
-/// A ledger, and everyone who sends it commands. Nothing happens unless the caller asks for it.
+/// Owns a ledger and sends it commands on behalf of clients, actors and the leader. Nothing runs in the background.
 ///
-/// Each method returns the ledger's answer to its last command, or the first refusal. Methods that take an inspection number
+/// Each method returns the result of its last command, or the first refusal. Methods that take an inspection number
 /// panic if that inspection is not open.
 #[derive(Debug)]
 pub struct LedgerDriver {
@@ -46,7 +46,7 @@ pub struct LedgerDriver {
 }
 
 impl Default for LedgerDriver {
-    /// An empty ledger, whose clock advances by a millisecond with each command.
+    /// Creates an empty ledger whose clock advances by 1 ms per command.
     fn default() -> Self {
         Self {
             ledger: Ledger::new(),
@@ -61,7 +61,7 @@ impl Default for LedgerDriver {
 }
 
 impl LedgerDriver {
-    /// A new cluster at this version, with the first policy and no lanes.
+    /// Bootstraps a cluster at `version`, with the initial policy and no lanes.
     pub fn at(version: Version) -> Self {
         let mut driver = Self::default();
         let started = driver.bootstrap(build::CLUSTER, Policy::first(), version);
@@ -69,7 +69,8 @@ impl LedgerDriver {
         driver
     }
 
-    /// An empty ledger for logs too long to keep. The caller collects their leaves with [`Self::take_leaves`].
+    /// Creates an empty ledger that retains no history, for logs too large for memory. Drain the leaves with
+    /// [`Self::take_leaves`].
     pub fn streaming(now: Timestamp, tick_ms: u64) -> Self {
         Self {
             now,
@@ -84,7 +85,7 @@ impl LedgerDriver {
         self.stream.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
-    /// The number of commands so far. It serves as a fresh request id or sequence number.
+    /// Returns the number of commands sent so far, which is usable as a fresh request id or sequence number.
     pub fn sent(&self) -> u64 {
         self.sent
     }
@@ -113,17 +114,17 @@ impl LedgerDriver {
         }
     }
 
-    /// Sends a command of the leader.
+    /// Sends a command as the leader.
     pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
         Ok(self.apply(CommandBody::Cluster(command))?.answer)
     }
 
-    /// Sends a new request of `principal`, from the source `test`.
+    /// Sends a new request as `principal`, from the source `test`.
     pub fn external(&mut self, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
         self.external_from("test", principal, body)
     }
 
-    /// Sends a new request of `principal`, from this source.
+    /// Sends a new request as `principal`, from `source`.
     pub fn external_from(&mut self, source: &str, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
         let command = ExternalCommand {
             source: parse(source),
@@ -134,7 +135,7 @@ impl LedgerDriver {
         Ok(self.apply(CommandBody::External(command))?.answer)
     }
 
-    /// Sends a command of an actor, under its current epoch.
+    /// Sends a command as the actor `key`, under its current epoch.
     pub fn actor(&mut self, key: ActorKey, body: ActorBody) -> Result<Answer, Refusal> {
         let command = ActorCommand {
             epoch: self.ledger.placement(&key).map_or(Epoch::NONE, |placed| placed.epoch),
@@ -145,7 +146,7 @@ impl LedgerDriver {
         Ok(self.apply(CommandBody::Actor(command))?.answer)
     }
 
-    /// Creates a cluster of one node, and activates `version`.
+    /// Bootstraps a single-node cluster and activates `version`.
     pub fn bootstrap(&mut self, cluster: ClusterId, policy: Policy, version: Version) -> Result<(), Refusal> {
         for command in build::bootstrap(cluster, policy) {
             self.cluster(command)?;
@@ -172,7 +173,8 @@ impl LedgerDriver {
         self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })
     }
 
-    /// Logs the first key of the random draw. `commitment` stands for its secret in the personal data store.
+    /// Logs the initial key for random sampling. `commitment` is the salted hash that refers to the secret key in the
+    /// personal data store.
     pub fn set_draw_key(&mut self, key: &SecretKey, commitment: Digest) -> Result<Answer, Refusal> {
         self.cluster(ClusterCommand::SetDrawKey {
             public: key.public(),
@@ -181,7 +183,7 @@ impl LedgerDriver {
         })
     }
 
-    /// The open inspection with this number.
+    /// Returns the open inspection with this number.
     pub fn inspection(&self, no: InspectionNo) -> Arc<Inspection> {
         Arc::clone(self.ledger.inspection(no).expect("the inspection is open"))
     }
@@ -200,14 +202,15 @@ impl LedgerDriver {
         self.profile_with(inspection, evidence)
     }
 
-    /// Records this evidence as that of the current manifest.
+    /// Records `evidence` for the inspection's current manifest.
     pub fn profile_with(&mut self, inspection: InspectionNo, mut evidence: Evidence) -> Result<Answer, Refusal> {
         evidence.digest = self.inspection(inspection).manifest_digest();
         let shard = ActorKey::Fusion(shard_of(inspection));
         self.actor(shard, ActorBody::Profile { inspection, evidence })
     }
 
-    /// Proposes a selection with the proof of its draw, as the selector. Sends nothing if that would change nothing.
+    /// Proposes a selection, as the selector, with the proof of its random draw. Skips the command if it would have no
+    /// effect.
     pub fn select(&mut self, inspection: InspectionNo, key: &SecretKey, mut inputs: Inputs) -> Result<(), Refusal> {
         let case = self.inspection(inspection);
         inputs.proof = self.ledger.draw_input(&case).map(|input| key.prove(&input));
@@ -227,7 +230,7 @@ impl LedgerDriver {
         self.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
     }
 
-    /// Evidence of a new reading from each of the lane's sensors, all with the same weights.
+    /// Builds evidence for a new reading from each of the lane's sensors, all with the same weights.
     pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
         let sensors = self.ledger.lane(lane).expect("the lane is defined").spec.modalities();
         let evidence = sensors.into_iter().map(|modality| Evidence {

@@ -1,15 +1,16 @@
 //! Runs one test at several cluster versions.
 //!
-//! Each macro turns `fn name(version: Version)` into the tests `name::pinned`, `name::v5` and `name::newest`. The pinned version
-//! is the one that the test was written for, and guards old logs. The others guard the rules that clusters run today.
+//! Each macro turns `fn name(version: Version)` into the tests `name::pinned`, `name::v5` and `name::newest`. `pinned`
+//! runs at the version that the test was written for, and checks compatibility with old logs. The others check the
+//! rules that current clusters use.
 //!
 //! ```text
 //! #[apply(from_v4!)]   // macro_rules_attribute::apply
 //! fn a_find_prevents_a_release(version: Version) { ... }
 //! ```
 //!
-//! A test that expects another result at a later version names the cause, with `ledger.holds(Rule::...)`. Golden bytes are
-//! compared only at the pinned version.
+//! If the expected result differs by version, branch on the responsible rule with `ledger.holds(Rule::...)`. Golden
+//! bytes are compared only at the pinned version.
 
 /// Runs a test at versions 1, 5 and the newest.
 #[macro_export]

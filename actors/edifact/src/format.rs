@@ -1,4 +1,4 @@
-//! Recognises the format of a document, for every route by which one arrives.
+//! Document format detection, shared by all intake paths.
 
 use portcullis_documents::container_list::may_be_list;
 
@@ -6,7 +6,7 @@ use crate::layout::Layout;
 use crate::read::is_interchange;
 use crate::syntax::{is_json, xml_root};
 
-/// The reader that a document needs.
+/// A document format, which determines the parser to use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Format {
@@ -16,14 +16,15 @@ pub enum Format {
     List,
     /// XML or JSON that a [`Layout`] describes, such as ASYCUDA's.
     Structured,
-    /// A WCO declaration. Its reader also takes what is not recognised, and names the file's type in its refusal.
+    /// A WCO declaration. Also the fallback for unrecognised input, because this parser's error reports the actual file
+    /// type.
     Wco,
 }
 
 impl Format {
-    /// `mapping` is the column mapping or layout that came with the document, if any.
+    /// Detects the format of `content`. `mapping` is the column mapping or layout supplied with the document, or empty.
     pub fn of(content: &[u8], mapping: &[u8]) -> Self {
-        // A layout with a mistake is still a layout, so that its reader can name the mistake.
+        // Accept invalid layouts here, so that the layout parser can report the error.
         let has_layout = |root: String| mapping.contains(&b'=') || Layout::built_in(&root).is_some();
         if is_interchange(content) {
             Self::Edifact
@@ -36,7 +37,7 @@ impl Format {
         }
     }
 
-    /// Whether its reader takes a column mapping or a layout.
+    /// Returns whether this format's parser accepts a column mapping or a layout.
     pub fn takes_mapping(self) -> bool {
         matches!(self, Self::List | Self::Structured)
     }

@@ -1,4 +1,4 @@
-//! What an interchange says: its envelope, its messages, and what each asks for its containers.
+//! The parsed form of an interchange: its envelope, its messages and the action for each container.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,39 +14,40 @@ use portcullis_domain::visit::Collector;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Locode(String);
 
-/// What the reader has to know about this port.
+/// Port-specific parser settings.
 #[derive(Debug, Clone, Default)]
 pub struct ReadOptions {
-    /// The codes of this port. A BAPLIE or CUSCAR skips the containers for other ports, and only an arrival here counts.
-    /// Empty: every port is taken for this one.
+    /// The codes of the local port. BAPLIE and CUSCAR containers bound for other ports are skipped, and only local
+    /// arrival times are used. If empty, every port is treated as local.
     pub ports: Vec<Locode>,
 }
 
-/// An interchange that was read to its end.
+/// A fully parsed interchange.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Interchange {
     /// SHA-256 of the file.
     pub digest: Digest,
-    /// Its header; none for messages without an envelope. Of several interchanges in one file, the first.
+    /// The header of the file's first interchange, or `None` if the messages have no envelope.
     pub envelope: Option<Envelope>,
-    /// At least one, in file order.
+    /// The messages, in file order. Never empty.
     pub messages: Vec<Message>,
-    /// Every identifier and name in its NAD and CTA segments and among its parties, each once, sorted. They may belong to persons.
+    /// All identifiers and names from NAD and CTA segments and from parties, sorted and deduplicated. May contain
+    /// personal data.
     pub names: Vec<String>,
-    /// Deviations of the encoding and the envelope.
+    /// Findings about the encoding and the envelope.
     pub findings: Vec<Finding>,
 }
 
 /// The interchange header, UNB.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Envelope {
-    /// Who sent it, by their own account.
+    /// The claimed sender, which is not authenticated.
     pub sender: Address,
-    /// Whom it is for.
+    /// The intended recipient.
     pub recipient: Address,
     /// The interchange control reference; empty if it is missing.
     pub reference: String,
-    /// The sender asks for a CONTRL.
+    /// Whether the sender requests a CONTRL acknowledgement.
     pub acknowledgement_requested: bool,
     /// The test indicator is set.
     pub test: bool,
@@ -57,13 +58,13 @@ pub struct Envelope {
 pub struct Address {
     /// The identification.
     pub id: String,
-    /// Its code qualifier, such as `ZZZ`; often empty.
+    /// The identification code qualifier, such as `ZZZ`; often empty.
     pub qualifier: String,
-    /// The routing address (data element 0008 or 0014), which a response returns; often empty.
+    /// The routing address (data element 0008 or 0014), echoed in responses; often empty.
     pub routing: String,
 }
 
-/// The message types that are read.
+/// The supported message types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MessageType {
     /// Cargo manifest.
@@ -80,18 +81,19 @@ pub enum MessageType {
     Other,
 }
 
-/// What a message does to the document with its number (code list 1225).
+/// A message's effect on the document that it refers to (code list 1225).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Function {
     /// The first version, or a copy of it.
     Original,
-    /// The whole document again: containers that it no longer lists are cancelled. Some systems send first versions so, too.
+    /// Replaces the whole document, cancelling containers that are no longer listed. Some systems also use this for
+    /// first versions.
     Replace,
-    /// New data for the listed containers; the others stay.
+    /// Updates the listed containers only.
     Change,
-    /// More containers or consignments; all earlier ones stay.
+    /// Adds containers or consignments to the existing ones.
     Add,
-    /// The listed containers are taken out; the others stay.
+    /// Removes the listed containers only.
     Delete,
     /// The whole document is cancelled, whether or not the message lists its containers.
     Cancel,
@@ -100,58 +102,62 @@ pub enum Function {
 /// One message, UNH to UNT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message {
-    /// Position of its UNH in the file, from 1. UNA does not count.
+    /// The 1-based position of the UNH segment in the file, excluding UNA.
     pub segment: usize,
     /// The message reference of UNH.
     pub reference: String,
-    /// Its type.
+    /// The message type.
     pub message_type: MessageType,
-    /// Such as `edifact/cuscar/d95b`; also the `format` in the `document` of its manifests.
+    /// The format name, such as `edifact/cuscar/d95b`. Also used as `document.format` in the manifests.
     pub format: String,
-    /// The sender in the UNB that encloses it; empty without one.
+    /// The sender in the enclosing UNB, or empty if there is no envelope.
     pub sender: String,
-    /// The recipient in that UNB; empty without one.
+    /// The recipient in the enclosing UNB, or empty if there is no envelope.
     pub recipient: String,
-    /// The document number of BGM; the message reference if there is none.
+    /// The document number in BGM, falling back to the message reference.
     pub document_number: String,
-    /// The number of the earlier document that a later message names (RFF+ACW). Without it, `document_number` is meant.
+    /// The number of the earlier document that this message acts on (RFF+ACW). If `None`, `document_number` applies.
     pub previous_number: Option<String>,
-    /// What it does.
+    /// The message function.
     pub function: Function,
-    /// When the sender wrote it (DTM+137).
+    /// The time of issue (DTM+137).
     pub issued: Option<DateTime>,
-    /// Vessel and voyage as `CALLSIGN/VOYAGE`, if both are stated. Successive stowage plans share this, not their number.
+    /// Vessel and voyage as `CALLSIGN/VOYAGE`, if both are stated. Links successive stowage plans, whose document
+    /// numbers differ.
     pub voyage: Option<String>,
-    /// The containers in file order, each once; a CODECO may report one several times.
+    /// One item per container, in file order. A CODECO may have several items for the same container.
     pub items: Vec<Item>,
-    /// Equipment that is named but is no item.
+    /// Listed equipment that produced no item.
     pub skipped: Vec<Skipped>,
-    /// Deviations that concern no single container. Unread text among them concerns all.
+    /// Message-level findings. Unread-text findings among them apply to every container.
     pub findings: Vec<Finding>,
-    /// Those that concern all its containers.
+    /// Screening-only text that applies to every container.
     pub asides: Vec<Aside>,
-    /// Why it cannot be understood, and what to do. It is then an original without items, and its containers are skipped as invalid.
+    /// The reason and remedy if the message was rejected. A rejected message is an original without items, and its
+    /// containers are skipped as invalid.
     pub refusal: Option<String>,
 }
 
-/// What a message says about one container.
+/// A message's data for one container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
-    /// Position of the segment that names it.
+    /// The position of the segment that lists the container.
     pub segment: usize,
     /// The container.
     pub equipment: EquipmentId,
-    /// What to do.
+    /// The action to apply.
     pub action: Action,
-    /// When the vessel that brings it arrives at this port (DTM+178, or else 132). None for a container that is loaded here.
+    /// The inbound vessel's arrival at this port (DTM+178, falling back to 132). `None` for a container that is loaded
+    /// here.
     pub arrival: Option<DateTime>,
-    /// The time of the gate move, discharge or loading that is reported.
+    /// The time of the reported gate move, discharge or loading.
     pub moved: Option<DateTime>,
-    /// Of a deletion: the own bills of the consignments to take out, house bills where there are any. Empty: the whole container.
+    /// For a deletion, the bills of the consignments to remove, using house bills where present. If empty, the whole
+    /// container is removed.
     pub bills: Vec<BillNo>,
-    /// Deviations that concern this container. Those of its number (`EquipmentId::findings`) are not among them.
+    /// Findings for this container, excluding those about its number (`EquipmentId::findings`).
     pub findings: Vec<Finding>,
-    /// Those that concern this container.
+    /// Screening-only text for this container.
     pub asides: Vec<Aside>,
 }
 
@@ -160,41 +166,42 @@ pub struct Item {
 pub struct Aside {
     /// The role of a party, such as the carrier in a plan. None for other text, such as a handling instruction.
     pub role: Option<PartyRole>,
-    /// In the form of a party's value.
+    /// The text, encoded like a party's value.
     pub value: String,
 }
 
-/// What to do about a container.
+/// The action that a message requests for a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// CUSCAR: announce it with goods and parties.
+    /// CUSCAR: announce the container with goods and parties.
     Declare(Manifest),
-    /// COPRAR, BAPLIE: announce it with size, mass, seals and dangerous goods. This must never overwrite a manifest.
+    /// COPRAR, BAPLIE: announce the container with size, mass, seals and dangerous goods. This must never overwrite a
+    /// manifest.
     Plan(Manifest),
-    /// CODECO: it entered the terminal.
+    /// CODECO: the container entered the terminal.
     GateIn(GateMove),
-    /// CODECO: it left the terminal.
+    /// CODECO: the container left the terminal.
     GateOut(GateMove),
-    /// The function is [`Function::Delete`] or [`Function::Cancel`]: retract what the earlier message of this type said.
+    /// Retract the data from the earlier message of this type. Used for [`Function::Delete`] and [`Function::Cancel`].
     Cancel,
-    /// COARRI: it was loaded onto the vessel.
+    /// COARRI: the container was loaded onto the vessel.
     Loaded(GateMove),
-    /// COARRI: it was discharged. The manifest is that of a plan.
+    /// COARRI: the container was discharged. The manifest has the same fields as for `Plan`.
     Discharged(Manifest),
-    /// CODECO: its status has changed, and it has not moved.
+    /// CODECO: the container's status changed without a move.
     StatusChanged(Manifest),
 }
 
 /// A move through a terminal's gate, or onto a vessel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateMove {
-    /// When (DTM+7; in a COARRI also DTM+203).
+    /// The time of the move (DTM+7; in a COARRI also DTM+203).
     pub at: Option<DateTime>,
     /// The container was empty.
     pub empty: bool,
-    /// What the report says about the container. The parties of a gate-out are in `collector`.
+    /// The reported container details. For a gate-out, the parties are in `collector` instead.
     pub plan: Option<Box<Manifest>>,
-    /// Of a gate-out: who collected it, and the other parties that the report names.
+    /// For a gate-out, the collector and any other parties in the report.
     pub collector: Collector,
 }
 
@@ -203,42 +210,42 @@ pub struct GateMove {
 pub struct DateTime {
     /// The sender's wall clock, as milliseconds since 1970-01-01 00:00 on that clock.
     pub local_ms: u64,
-    /// Minutes ahead of UTC. Most messages do not say.
+    /// Minutes ahead of UTC. Most messages omit the offset.
     pub offset_minutes: Option<i16>,
 }
 
 /// Equipment that yields no item.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Skipped {
-    /// Position of the segment that names it.
+    /// The position of the segment that lists the equipment.
     pub segment: usize,
-    /// Its number as written, up to 35 characters; may be empty.
+    /// The raw equipment number, up to 35 characters; may be empty.
     pub written: String,
-    /// Why.
+    /// The reason for skipping the equipment.
     pub reason: SkipReason,
 }
 
 /// Why equipment yields no item. Only [`SkipReason::Invalid`] is the sender's fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SkipReason {
-    /// It stays on board for this port of discharge.
+    /// The container stays on board until the given port of discharge.
     OtherPort(String),
-    /// It is break bulk, a chassis or the like, by this equipment qualifier.
+    /// The given equipment qualifier denotes break bulk, a chassis or similar.
     NotAContainer(String),
-    /// Its number or its data cannot be used; the text says why and what to do.
+    /// The container's number or data is invalid. Holds the reason and remedy.
     Invalid(String),
-    /// COARRI: it remains on board, is shifted, or is discharged only to be reloaded.
+    /// COARRI: the container remains on board, is shifted, or is discharged only to be reloaded.
     Restow,
-    /// COARRI: it was expected, but was not moved.
+    /// COARRI: the container was expected but not moved.
     Shortlanded,
-    /// Its message or interchange is marked as a test.
+    /// The message or interchange is marked as a test.
     Test,
-    /// Its move is reported from this other port.
+    /// The move was reported from another port, given here.
     Elsewhere(String),
 }
 
 impl Locode {
-    /// In capitals, without a space.
+    /// Returns the code in upper case, without spaces.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -265,7 +272,7 @@ impl FromStr for Locode {
 }
 
 impl MessageType {
-    /// As in UNH, such as `CUSCAR`.
+    /// Returns the type as written in UNH, such as `CUSCAR`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Cuscar => "CUSCAR",
@@ -298,11 +305,11 @@ impl Action {
     }
 }
 
-/// Further types that have the groups of CUSCAR, and are read as [`MessageType::Cuscar`].
+/// Message types that share CUSCAR's segment groups and are parsed as [`MessageType::Cuscar`].
 pub(crate) const FORWARDING_TYPES: [&str; 2] = ["IFCSUM", "IFTMCS"];
 
 impl Message {
-    /// Its type as in UNH, which tells IFCSUM and IFTMCS from CUSCAR.
+    /// Returns the type as written in UNH. Unlike `message_type`, this distinguishes IFCSUM and IFTMCS from CUSCAR.
     pub fn type_name(&self) -> &'static str {
         let written = self.format.split('/').nth(1).unwrap_or_default();
         let forwarding = FORWARDING_TYPES
@@ -311,14 +318,15 @@ impl Message {
         forwarding.unwrap_or(self.message_type.as_str())
     }
 
-    /// The number of the document that this message creates or acts on; the `reference` in the `document` of its manifests.
+    /// Returns the number of the document that this message creates or acts on. Also used as `document.reference` in
+    /// the manifests.
     pub fn subject(&self) -> &str {
         self.previous_number.as_deref().unwrap_or(&self.document_number)
     }
 }
 
 impl DateTime {
-    /// Milliseconds since 1970 in UTC, if the message states its offset.
+    /// Returns the milliseconds since 1970 in UTC, or `None` if the message has no UTC offset.
     pub fn utc_ms(self) -> Option<u64> {
         self.local_ms
             .checked_add_signed(-i64::from(self.offset_minutes?) * 60_000)

@@ -1,4 +1,4 @@
-//! Layouts: where an XML or JSON document has its bills, containers, goods and parties.
+//! Parses layouts, which map paths in an XML or JSON document to bills, containers, goods and parties.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,7 +16,7 @@ const ENTRIES_MAX: usize = 500;
 const ENTRY_BYTES_MAX: usize = 200;
 const NAME_BYTES_MAX: usize = 32;
 
-/// The keys that select parties. The sections for the document, bills, containers and goods take them.
+/// Layout keys that select parties. Allowed in the document, bill, container and goods sections.
 pub(crate) const ROLES: [(&str, PartyRole); 12] = [
     ("importer", PartyRole::Importer),
     ("exporter", PartyRole::Exporter),
@@ -49,7 +49,7 @@ static BUILT_IN: LazyLock<[Layout; 2]> = LazyLock::new(|| {
 #[derive(Debug, Clone)]
 pub struct Layout(pub(crate) Box<Definition>);
 
-/// Why a layout is refused.
+/// An error from parsing or validating a layout.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the layout cannot be used: {0}")]
 pub struct LayoutError(String);
@@ -60,9 +60,9 @@ pub(crate) struct Definition {
     pub(crate) name: String,
     extends: Option<String>,
     kind: Option<Kind>,
-    /// Empty for JSON.
+    /// Patterns for the XML root element's name. Empty for JSON.
     pub(crate) roots: Vec<String>,
-    /// Alternatives, of which the first complete one identifies the document.
+    /// Candidate document keys. The first candidate whose paths all have values identifies the document.
     pub(crate) key: Vec<Vec<Path>>,
     pub(crate) mass_unit: MassUnit,
     pub(crate) decimal_comma: bool,
@@ -158,7 +158,7 @@ impl Layout {
     /// Reads a layout in TOML.
     ///
     /// # Errors
-    /// Names the key that is unknown, missing or invalid.
+    /// Fails if the layout is invalid. The error reports the unknown, missing or invalid key.
     pub fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
         if bytes.len() > BYTES_MAX {
             return Err(LayoutError(format!("it has more than {} KiB", BYTES_MAX >> 10)));
@@ -178,7 +178,7 @@ impl Layout {
         Ok(Self(Box::new(definition)))
     }
 
-    /// Whether a file is XML with one of its roots, or JSON if it names none.
+    /// Returns whether `content` is XML with a matching root element. A layout without roots applies to JSON instead.
     pub fn applies_to(&self, content: &[u8]) -> bool {
         match xml_root(content) {
             Some(root) => self.has_root(&root),
@@ -206,7 +206,8 @@ impl Definition {
             .is_some_and(|codes| codes.iter().any(|one| matches(one, text)))
     }
 
-    /// Its own paths come first, and its own key and code lists replace those of the base.
+    /// Merges `base` into this layout. This layout's paths take precedence, and its key and code lists replace the
+    /// base's.
     fn inherit(&mut self, base: Self) {
         self.kind = self.kind.or(base.kind);
         self.roots.extend(base.roots);

@@ -1,7 +1,8 @@
-//! UN/EDIFACT: reads what carriers and terminals send, and writes the responses of customs.
+//! Parses UN/EDIFACT messages from carriers and terminals, and writes customs responses.
 //!
-//! Everything here is a pure function. [`read()`] takes CUSCAR, COPRAR, BAPLIE, CODECO and COARRI: what is sloppy but unambiguous
-//! is read with a finding, and what is truncated is refused. [`cusres`], [`contrl`] and [`aperak`] write the responses.
+//! All functions are pure. Start with [`read()`], which parses CUSCAR, COPRAR, BAPLIE, CODECO and COARRI. Irregular but
+//! unambiguous input is accepted with a finding, and truncated input is rejected. [`cusres`], [`contrl`] and [`aperak`]
+//! write the responses.
 
 mod error;
 mod format;

@@ -1,18 +1,18 @@
-//! What one file may contain at most. The largest ships carry about 24,000 TEU.
+//! Resource limits for one file. For scale, the largest ships carry about 24,000 TEU.
 
 use crate::error::ReadError;
 
-/// The largest file, in bytes.
+/// Maximum file size, in bytes.
 pub const BYTES_MAX: usize = 32 << 20;
-/// The most pieces of equipment in one file, those for other ports included.
+/// Maximum pieces of equipment in one file, including those for other ports.
 pub const CONTAINERS_MAX: usize = 50_000;
-/// The longest segment, in bytes.
+/// Maximum segment length, in bytes.
 pub(crate) const SEGMENT_BYTES_MAX: usize = 16_384;
 
-/// What a goods item, party, bill or finding takes of the budget besides its text, in bytes.
+/// Bytes charged to the budget for each goods item, party, bill or finding, in addition to its text.
 pub(crate) const ENTRY_BYTES: usize = 160;
 
-/// Counts one thing up to its limit.
+/// Tracks usage of one resource against a limit.
 #[derive(Debug)]
 pub(crate) struct Counter {
     used: usize,
@@ -27,7 +27,7 @@ pub(crate) struct Budget {
     pub(crate) messages: Counter,
     pub(crate) containers: Counter,
     pub(crate) goods: Counter,
-    /// Goods and parties are repeated in the manifest of each of their containers, so a small file can describe a lot.
+    /// Goods and parties are copied into each container's manifest, so a small file can produce a large output.
     pub(crate) manifest_bytes: Counter,
 }
 

@@ -1,7 +1,7 @@
-//! Reads a file: checks that the envelope is complete, and hands each message to the reader of its type.
+//! Parses a file: checks that the envelope is complete and dispatches each message to the parser for its type.
 //!
-//! The readers follow qualifiers and trigger segments rather than one directory's segment table, because these have stayed the
-//! same from directory 91.1 on while the tables changed.
+//! The parsers rely on qualifiers and trigger segments, which have been stable since EDIFACT directory 91.1, rather
+//! than on segment tables, which differ between directories.
 
 mod cuscar;
 mod equipment;
@@ -39,24 +39,24 @@ use crate::error::ReadError;
 use crate::interchange::{Address, Aside, Envelope, Interchange, MessageType, ReadOptions, SkipReason, Skipped};
 use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
 
-/// How much of a file is enough to find its header, in bytes.
+/// Number of leading bytes searched for the interchange header.
 const HEAD_BYTES: usize = 4_096;
 
 /// A partner's CONTRL or APERAK for something that we sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Receipt {
-    /// It reports an error or a rejection.
+    /// Whether the partner reports an error or a rejection.
     pub rejected: bool,
 }
 
 enum Body {
     Cuscar(Cuscar),
     List(Box<List>),
-    /// A message of another type, of which only the containers are noted.
+    /// An unsupported message type. Only its container numbers are recorded.
     Other,
 }
 
-/// The interchange between UNB and UNZ that is being read.
+/// The interchange (UNB to UNZ) currently being parsed.
 struct Open {
     envelope: Envelope,
     messages: usize,
@@ -72,32 +72,34 @@ struct Reader<'a> {
     names: BTreeSet<String>,
     message: Option<(Header<'a>, Body)>,
     personal: PersonalSegments,
-    /// Of the open interchange and the open group: the notes of its header, and the index of its first message.
+    /// For the open interchange and the open group respectively: the data collected from the header, and the index of
+    /// the first message.
     enclosing: [(Notes, usize); 2],
-    /// Why the first message was refused, as long as no other is usable.
+    /// The first message's error. Cleared once any message is usable.
     unusable: Option<ReadError>,
     read: Interchange,
 }
 
-/// The beginning of a file as text, whatever is wrong with the rest.
+/// Decodes the start of a file, regardless of errors in the rest.
 fn head(bytes: &[u8]) -> Cow<'_, str> {
     let head = bytes.get(..HEAD_BYTES).unwrap_or(bytes);
     text::decode(head, &mut Notes::default()).unwrap_or_else(|_| String::from_utf8_lossy(head))
 }
 
-/// Whether a file begins as EDIFACT does, in any encoding that [`read`] takes.
+/// Returns whether a file starts with an EDIFACT header, in any encoding that [`read`] supports.
 pub fn is_interchange(bytes: &[u8]) -> bool {
     text::begins_interchange(&head(bytes))
 }
 
-/// The interchange header of a file, even of one that [`read`] refuses.
+/// Returns a file's interchange header, even if [`read`] rejects the file.
 pub fn envelope(bytes: &[u8]) -> Option<Envelope> {
     let text = text::normalise(&head(bytes), &mut Notes::default()).ok()?;
     let first = segments(&text).next()?.ok()?;
     (first.tag() == "UNB").then(|| envelope_of(&first))
 }
 
-/// Whether a file holds nothing but tests, even one that [`read`] refuses. One real message makes it a real file.
+/// Returns whether a file contains only test messages, even if [`read`] rejects it. A single production message makes
+/// this false.
 pub fn is_test(bytes: &[u8]) -> bool {
     if !is_interchange(bytes) {
         return false;
@@ -105,9 +107,9 @@ pub fn is_test(bytes: &[u8]) -> bool {
     let notes = &mut Notes::default();
     let text = text::decode(bytes, notes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
     let text = text::normalise(&text, notes).unwrap_or_default();
-    // `undecided`: a message outside a test interchange awaits its BGM.
+    // Outside a test interchange, only the BGM segment shows whether a message is a test.
     let (mut found, mut in_test, mut undecided) = (false, false, false);
-    // Each segment is parsed alone, so that a damaged one hides no later message.
+    // Parse each segment separately, so that a damaged segment cannot hide later messages.
     let mut released = false;
     let pieces = text.split_inclusive(|c| {
         let ends = c == '\'' && !released;
@@ -138,7 +140,7 @@ pub fn is_test(bytes: &[u8]) -> bool {
     found && !undecided
 }
 
-/// What a complete file says if it holds nothing but acknowledgements.
+/// Parses a file of acknowledgements. Returns `None` if it is incomplete or contains any other message type.
 pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
     let notes = &mut Notes::default();
     let text = text::decode(bytes, notes).ok().filter(|_| bytes.len() <= BYTES_MAX)?;
@@ -163,11 +165,12 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
 
 /// Reads a file of CUSCAR, COPRAR, BAPLIE, CODECO and COARRI messages, in time and memory linear in its size.
 ///
-/// Names and identifiers of parties may belong to persons, so each is salted; `salt` must give random bytes.
+/// Party names and identifiers may be personal data, so each is salted; `salt` must return random bytes.
 ///
 /// # Errors
-/// [`ReadError`] names the segment, the reason and what to do. A fault of one container is no error, nor is one of a message
-/// beside a usable one; see [`Message::skipped`](crate::Message::skipped) and [`Message::refusal`](crate::Message::refusal).
+/// Fails if the whole file is unusable. The [`ReadError`] gives the segment, the reason and a remedy. Invalid
+/// containers are reported in [`Message::skipped`](crate::Message::skipped) instead. Invalid messages are reported in
+/// [`Message::refusal`](crate::Message::refusal), provided that at least one message is usable.
 pub fn read(bytes: &[u8], options: &ReadOptions, mut salt: impl FnMut() -> [u8; 16]) -> Result<Interchange, ReadError> {
     read_salted(bytes, options, &mut salt)
 }
@@ -198,7 +201,7 @@ fn read_salted(
     }
     let mut notes = Notes::default();
     let mut text = text::normalise(&text::decode(bytes, &mut notes)?, &mut notes)?;
-    // The last segment lacks its terminator if it is cut off, or if the sender left that out.
+    // The final terminator is missing if the file is truncated or the sender omitted it.
     let complete = end_of_last_segment(&text);
     let tail = text.split_off(complete);
     let mut reader = Reader {
@@ -235,7 +238,7 @@ fn read_salted(
     reader.finish(last)
 }
 
-/// The length of a normalised text without what follows its last terminator.
+/// Returns the offset just past the last unescaped segment terminator in normalised text.
 fn end_of_last_segment(text: &str) -> usize {
     let is_terminator = |at: &usize| text[..*at].bytes().rev().take_while(|byte| *byte == b'?').count() % 2 == 0;
     text.rmatch_indices('\'')
@@ -259,7 +262,7 @@ fn envelope_of(unb: &Segment<'_>) -> Envelope {
     }
 }
 
-/// Notes a trailer whose count or reference is not what was read.
+/// Adds a finding if a trailer's count or reference does not match the parsed content.
 fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, reference: &str, notes: &mut Notes) {
     if trailer.get(0, 0).parse() != Ok(count) {
         let detail = format!(
@@ -277,7 +280,7 @@ fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, referen
     }
 }
 
-/// Takes a segment of a message whose type is not read.
+/// Processes a segment of an unsupported message, recording its containers as skipped.
 fn take_other(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
     let written = match (segment.tag(), segment.qualifier()) {
         ("EQD", _) => segment.get(1, 0),
@@ -291,7 +294,7 @@ fn take_other(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budge
     };
     if !written.is_empty() {
         budget.containers.add(1)?;
-        // The header gives the reason at the end.
+        // `Header::finish` fills in the reason.
         header.message.skipped.push(Skipped {
             segment: segment.position,
             written: cut(written, 35).to_owned(),
@@ -346,8 +349,9 @@ impl Reader<'_> {
         self.screen_envelope(segment)
     }
 
-    /// The references in the header of an interchange or group concern all its messages. These are complete by its trailer, so
-    /// what only that has becomes an aside.
+    /// Collects references from interchange and group envelopes. Header references apply to all enclosed messages.
+    /// Those messages are already built when the trailer arrives, so references found only in the trailer go into their
+    /// `asides`.
     fn screen_envelope(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
         let (level, opens) = match segment.tag() {
             "UNB" => (0, true),
@@ -381,7 +385,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Only a final trailer that repeats its header's whole reference proves that nothing else is missing.
+    /// Accepts an unterminated last segment only if it is the final trailer and repeats the header's full reference,
+    /// which proves that the file is complete.
     fn take_unterminated(&mut self, text: &str, last: usize) -> Result<(), ReadError> {
         let expected = match (&self.open, &self.message) {
             (Some(open), None) => Some(("UNZ", &open.envelope.reference)),

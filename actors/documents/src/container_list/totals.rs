@@ -7,32 +7,32 @@ use super::layout::{Header, cell};
 use super::{notes, values};
 use crate::decimal::{DecimalMark, plain};
 
-/// What is added up, and its name in findings.
+/// The columns that are summed, with their labels in findings.
 const SUMMED: [(Column, &str); 4] = [
     (Column::Gross, "gross mass"),
     (Column::Net, "net mass"),
     (Column::Packages, "number of packages"),
     (Column::Container, "number of containers"),
 ];
-/// The share by which the rounded masses of the rows may differ from their total.
+/// Relative tolerance between the sum of the rounded row masses and the stated total.
 const MASS_TOLERANCE: f64 = 0.001;
 
-/// In the order of [`SUMMED`]; masses in grams.
+/// One value per entry of [`SUMMED_COLUMNS`]. Masses are in grams.
 type Sums = [f64; SUMMED.len()];
 
-/// A row as it is written, so that a merged cell counts once.
+/// A table row. `cells` holds the raw values, so that a merged cell is counted only once.
 pub(super) struct Row<'a> {
     pub(super) cells: &'a StringRecord,
-    /// With merged cells, ditto marks and number formats resolved.
+    /// The cell texts with merged cells, ditto marks and number formats resolved.
     pub(super) texts: &'a [&'a str],
     pub(super) header: &'a Header,
-    /// The grams of the unit that a title or footer states.
+    /// The mass unit stated in a title or footer, in grams.
     pub(super) unit: Option<f64>,
     pub(super) mark: Option<DecimalMark>,
 }
 
 impl Row<'_> {
-    /// The number in a column, the unit that the row states for it, and the unit of the column.
+    /// Parses the cell in `column`. Returns the number, the unit stated in this row, and the column's default unit.
     fn amount(&self, column: Column) -> Option<(f64, Option<f64>, f64)> {
         let position = |column| self.header.columns.iter().position(|(_, one)| one.column == column);
         let at = position(column).filter(|at| !cell(self.cells, *at).is_empty())?;
@@ -52,7 +52,7 @@ impl Row<'_> {
     }
 }
 
-/// The number in "3 containers" or "Total containers: 3".
+/// Extracts the count from a cell such as "3 containers" or "Total containers: 3".
 fn container_count(row: &StringRecord) -> Option<f64> {
     let is_label = |word: &str| among("containers cntrs", word);
     row.iter().find_map(|text| {
@@ -69,12 +69,12 @@ fn container_count(row: &StringRecord) -> Option<f64> {
     })
 }
 
-/// One amount of a total row.
+/// The result of checking one amount in a total row.
 pub(super) struct Checked {
     pub(super) what: &'static str,
-    /// It is the sum of the rows above.
+    /// The total equals the sum of the rows above.
     pub(super) agrees: bool,
-    /// It is more than that, so the rows may lack some cargo.
+    /// The total exceeds the sum of the rows, so some cargo may be missing from the list.
     pub(super) exceeds: bool,
     pub(super) is_subtotal: bool,
 }
@@ -83,11 +83,11 @@ pub(super) struct Checked {
 #[derive(Default)]
 pub(super) struct Totals {
     sums: Sums,
-    /// The sums at each header and total, ascending. A total may cover the rows from any of them on.
+    /// The running sums at each header and total row, ascending. A total may cover all rows since any of these points.
     starts: Vec<Sums>,
-    /// The sums before the last container, for its subtotal.
+    /// The running sums before the current container, used to check its subtotal.
     container_start: Sums,
-    /// The units of the last amounts, which a total need not repeat.
+    /// The unit last used in each column. A total row may omit the unit.
     units: Sums,
 }
 
@@ -96,7 +96,7 @@ impl Totals {
         self.starts.push(self.sums);
     }
 
-    /// Counts a further container of the last row.
+    /// Counts an additional container listed in the most recent row.
     pub(super) fn add_sharer(&mut self, is_new: bool) {
         let [.., containers] = &mut self.sums;
         *containers += f64::from(is_new);
@@ -116,7 +116,7 @@ impl Totals {
         }
     }
 
-    /// What a total row states that can be checked.
+    /// Compares each amount in a total row with the running sums, then starts a new section.
     pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<Checked> {
         let text = notes::joined(row.cells);
         let of_label = row.cells.iter().find_map(notes::unit_in);

@@ -1,4 +1,4 @@
-//! The values of cells, as people and spreadsheets spell them.
+//! Lenient parsers for cell values, accepting the spellings that people and spreadsheets use.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::manifest::PartyRole;
@@ -9,7 +9,7 @@ use crate::table::code;
 use crate::unread::{self, Relevance};
 use crate::{country, several};
 
-/// Words of titles, labels and totals, which name neither a party nor goods.
+/// Words that are common in titles, labels and totals, and identify neither a party nor goods.
 const COMMON: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
     packing loading load discharge manifest report summary overview export exported import generated printed created updated date \
     dated time page sheet table data end row rows record records item items unit units teu total totals subtotal sub grand sum summe \
@@ -19,36 +19,36 @@ const COMMON: &str = "a all and as at by for from in no of on per the to are lis
 const TOTALS: &str = "total totals subtotal sum summe gesamt ttl";
 const PACKAGES: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
     case cases drum drums roll rolls bale bales crate crates bundle bundles units";
-/// Further words for packaging, and for what is not known yet.
+/// Other words that need no screening: packaging terms and placeholders for pending values.
 const HARMLESS: &str = "wooden wood plastic steel paper cardboard jumbo big bulk loose sack sacks ibc ibcs palletized palletised \
     class pending follow follows advised confirmed not yet issued tba tbc tbd tbn";
 /// Ports whose names look like a UN/LOCODE.
 const PORT_NAMES: &str =
     "AQABA BASRA BEIRA BREST CADIZ COLON GENOA GHENT GIJON LAGOS MALMO NATAL PERTH SINES SOHAR TOKYO";
 
-/// Without white space, and the zero bytes that fill up fixed widths.
+/// Trims whitespace, invisible characters and the NUL padding of fixed-width fields.
 pub(super) fn trimmed(text: &str) -> &str {
     text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\0' | '\u{200b}' | '\u{feff}' | '\u{1a}'))
 }
 
-/// On one line, with accents composed.
+/// Collapses whitespace to single spaces and composes accents.
 pub(super) fn one_line(text: &str) -> String {
     Vec::from_iter(code(text).split_whitespace()).join(" ")
 }
 
-/// Whether a cell only says that there is no value.
+/// Returns whether a cell is a placeholder for a missing value, such as `n/a`.
 pub(super) fn is_placeholder(text: &str) -> bool {
     text.chars()
         .all(|c| matches!(c, '-' | '\u{2013}' | '\u{2014}' | '?' | '.' | '/'))
         || among("n/a n.a. null nil none nan tba tbc tbd tbn unknown", text)
 }
 
-/// Whether a cell shows the error of a formula.
+/// Returns whether a cell holds a spreadsheet formula error.
 pub(super) fn is_error(text: &str) -> bool {
     text.starts_with('#') && among("#N/A #REF! #VALUE! #NAME? #DIV/0! #NULL! #NUM! #SPILL! #DATA!", text)
 }
 
-/// Whether a cell repeats the one above it. `DO` is a country.
+/// Returns whether a cell is a ditto mark, which repeats the cell above. Upper-case `DO` is a country code instead.
 pub(super) fn is_ditto(text: &str) -> bool {
     among(
         "\" '' \u{3003} \u{201d} \u{201c} \u{201e} ,, -\"- -do- do. ditto dito idem same",
@@ -59,7 +59,8 @@ pub(super) fn is_ditto(text: &str) -> bool {
             .any(|one| text.eq_ignore_ascii_case(one))
 }
 
-/// The role that `SAME AS CONSIGNEE` and the like refer to. For a notify party, `SAME` alone means the consignee.
+/// Returns the role that a text such as `SAME AS CONSIGNEE` refers to. For a notify party, `SAME` alone means the
+/// consignee.
 pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
     let own = column.role().filter(|_| text.len() <= 40)?;
     let words = words(text);
@@ -77,7 +78,7 @@ pub(super) fn same_as(text: &str, column: Column) -> Option<PartyRole> {
     }
 }
 
-/// Whether a cell that should hold a number or code has words that may name a party or goods. `INV 2027-1` has none.
+/// Returns whether a number or code cell contains words that may identify a party or goods. False for `INV 2027-1`.
 pub(super) fn has_prose(text: &str) -> bool {
     let is_number = text.bytes().filter(u8::is_ascii_digit).count() >= 3;
     let mut words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
@@ -89,14 +90,16 @@ pub(super) fn has_prose(text: &str) -> bool {
         || (unread::is_phrase(text) && text.split_whitespace().filter(|word| is_prefix(word)).count() > 1)
 }
 
-/// Whether a text may be kept as a reference. The log cannot be erased, so what may be a name is not.
+/// Returns whether `text` is safe to store as a reference. Possible names are excluded because the decision log cannot
+/// be erased.
 pub(super) fn is_reference(text: &str) -> bool {
     !unread::is_phrase(text)
         && (text.contains(|c: char| c.is_ascii_digit())
             || !(unread::is_prose(text) || text.contains(char::is_whitespace)))
 }
 
-/// The parts of a cell with bills of lading, each with its bill unless it is a phrase or a placeholder.
+/// Splits a cell into bills of lading. Yields each part with its parsed bill, or with `None` for a phrase or
+/// placeholder.
 pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
     several::numbers(text).into_iter().map(move |part| {
         let bill = unread::bill(&part, house).filter(|_| is_reference(&part));
@@ -104,25 +107,25 @@ pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Op
     })
 }
 
-/// Whether a cell of a unit column is a count or a kind of package, and so says nothing about masses.
+/// Returns whether a cell in a unit column holds a count or a package type rather than a mass unit.
 pub(super) fn is_count(text: &str) -> bool {
     !text.contains(char::is_alphabetic) || among(PACKAGES, text) || among("ea each pc pce set sets", text)
 }
 
-/// Whether a text has only numbers, codes and the usual words of a title.
+/// Returns whether `text` contains only numbers, codes and common title words.
 pub(super) fn is_common(text: &str) -> bool {
     let is_common =
         |word: &String| word.len() < 3 || word.contains(|c: char| c.is_ascii_digit()) || among(COMMON, word);
     words(text).iter().all(|word| word.is_ascii() && is_common(word))
 }
 
-/// Whether a text has a word such as "total".
+/// Returns whether `text` contains a word such as "total".
 pub(super) fn mentions_total(text: &str) -> bool {
     text.split(|c: char| !c.is_alphabetic())
         .any(|word| word.len() > 2 && among(TOTALS, word))
 }
 
-/// The number of words of at least three letters and no digits. A code has at most one.
+/// Counts the words with at least three letters and no digits. A code has at most one such word.
 pub(super) fn long_words(text: &str) -> usize {
     let words = text.split(|c: char| !c.is_alphanumeric());
     words
@@ -130,7 +133,8 @@ pub(super) fn long_words(text: &str) -> usize {
         .count()
 }
 
-/// Any 17 letters and digits are a valid id, but a footnote, a date or a total is no container.
+/// Parses a container number. Stricter than `EquipmentId`, which accepts any 17 letters and digits, so that footnotes,
+/// dates and totals are rejected.
 pub(super) fn container(text: &str) -> Option<EquipmentId> {
     let id = EquipmentId::new(&code(text)).ok()?;
     let digits = id.as_str().bytes().filter(u8::is_ascii_digit).count();
@@ -138,12 +142,12 @@ pub(super) fn container(text: &str) -> Option<EquipmentId> {
     (id.as_str().len() <= 12 && digits >= 4 && !is_label).then_some(id)
 }
 
-/// The numbers of ISO 6346 within a text.
+/// Finds the ISO 6346 container numbers in `text`.
 pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = EquipmentId> {
     text.as_bytes().windows(4).enumerate().filter_map(move |(at, owner)| {
         let starts = owner.iter().all(u8::is_ascii_alphabetic) && owner[3].eq_ignore_ascii_case(&b'U');
         let rest = text.get(at + 4..).filter(|_| starts)?.bytes().take(11);
-        // A longer number is a bill.
+        // More than seven digits indicate a bill of lading number.
         if rest.clone().take_while(u8::is_ascii_digit).count() > 7 {
             return None;
         }
@@ -155,7 +159,7 @@ pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = EquipmentId> {
     })
 }
 
-/// A cell's number, and the grams of the unit before or after it.
+/// Strips a leading or trailing mass unit. Returns the remaining text and the unit in grams.
 pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
     let end = text.rfind(|c: char| c.is_ascii_digit()).map_or(0, |at| at + 1);
     let start = text.find(|c: char| c.is_ascii_digit()).unwrap_or(0);
@@ -168,12 +172,12 @@ pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
     }
 }
 
-/// Whether a cell has no letters besides a unit or a kind of package.
+/// Returns whether a cell has no letters other than a unit or a package type.
 pub(super) fn is_amount(text: &str) -> bool {
     !without_package(split_unit(text).0).contains(char::is_alphabetic)
 }
 
-/// A count without the kind of package after it.
+/// Strips a trailing package type from a count.
 pub(super) fn without_package(text: &str) -> &str {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     if among(PACKAGES, &text[number.len()..]) {
@@ -183,7 +187,8 @@ pub(super) fn without_package(text: &str) -> &str {
     }
 }
 
-/// Restores the zeros that a spreadsheet drops from a code that it takes for a number (`90111`, `901.1`), and says if one was in front.
+/// Parses an HS code, restoring the zeros that a spreadsheet drops from numeric cells (`90111`, `901.1`). The flag is
+/// true if a leading zero was restored.
 pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
     let digits = match text.split_once(['.', ',']) {
         Some((heading, rest)) if (3..=4).contains(&heading.len()) && (1..=2).contains(&rest.len()) && rest != "0" => {
@@ -196,7 +201,7 @@ pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
     valid.then(|| (format!("{}{digits}", if restored { "0" } else { "" }), restored))
 }
 
-/// An ISO 6346 code, also for the trade's abbreviations such as `40'HC`.
+/// Parses an ISO 6346 size and type code, or a trade abbreviation such as `40'HC`.
 pub(super) fn size_type(text: &str) -> Option<String> {
     let text = words(text).concat().to_uppercase().replace("FT", "");
     let (length, kind) = text.split_at_checked(2)?;
@@ -210,7 +215,7 @@ pub(super) fn size_type(text: &str) -> Option<String> {
         "TK" | "TANK" => (false, "T1"),
         _ => (false, ""),
     };
-    // 45GP and 45RE are groups of ISO 6346, for a high cube of 40 feet.
+    // 45GP and 45RE are already ISO 6346 group codes, for a 40-foot high cube.
     let size = match (length, high) {
         ("20", false) => "22",
         ("20", true) => "25",
@@ -225,7 +230,7 @@ pub(super) fn size_type(text: &str) -> Option<String> {
     }
 }
 
-/// Whether a status means empty. Yes and no count only under the header "Empty".
+/// Parses a full/empty status, returning true for empty. Yes/no values are accepted only under the header "Empty".
 pub(super) fn is_empty(text: &str, header: &str) -> Option<bool> {
     let text = code(text);
     let asks = || words(header) == ["empty"];
@@ -249,7 +254,7 @@ pub(super) fn direction(text: &str) -> Option<Direction> {
     }
 }
 
-/// A UN/LOCODE: alone, or in brackets after the port's name.
+/// Parses a UN/LOCODE, either on its own or in brackets after the port name.
 pub(super) fn port(text: &str) -> Option<String> {
     let inner = text.strip_suffix(')').and_then(|text| text.rsplit_once('('));
     let inner = inner
@@ -263,7 +268,8 @@ pub(super) fn port(text: &str) -> Option<String> {
     (valid && one_case && !among(PORT_NAMES, &code)).then_some(code)
 }
 
-/// An IMO number with a correct check digit, or a call sign. A hazard class, which the header "IMO" may also mean, is neither.
+/// Parses an IMO number with a correct check digit, or a call sign. Rejects hazard classes, which also appear under the
+/// header "IMO".
 pub(super) fn vessel_id(text: &str) -> Option<String> {
     let text = code(text).to_uppercase();
     let id = text.trim_start_matches("IMO").trim();
@@ -289,7 +295,7 @@ pub(super) fn vessel_and_voyage(text: &str) -> (&str, &str) {
     }
 }
 
-/// At most so many bytes of a text.
+/// Truncates `text` to at most `max_bytes`, at a character boundary.
 pub(super) fn cut(text: &str, bytes: usize) -> &str {
     let end = (0..=bytes.min(text.len()))
         .rev()

@@ -1,4 +1,5 @@
-//! The commodity code of a goods item. National profiles state it whole or in parts, under types of their own.
+//! Extracts the commodity code of a goods item. National profiles give it in full or in parts, each with its own type
+//! codes.
 
 use portcullis_domain::finding::FindingCode;
 
@@ -10,18 +11,18 @@ use crate::xml::Element;
 
 /// Types of codes that begin with the six digits of the Harmonized System.
 const WHOLE: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
-/// Types of two digits that continue a code of this length: the Combined Nomenclature, then TARIC.
+/// Two-digit suffixes, as (length of the code to extend, suffix type): the Combined Nomenclature, then TARIC.
 const CONTINUATIONS: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
-/// Types of additional codes, which choose a duty or tax and do not say what the goods are.
+/// Additional codes select a duty or tax and do not identify the goods.
 const ADDITIONAL: [&str; 2] = ["TRA", "GN"];
-/// The type of the CUS number of a chemical, which has eight digits, too.
+/// The type of a chemical's CUS number, which has eight digits like a commodity code.
 const CHEMICAL: &str = "CV";
 /// The longest national code, in digits.
 const DIGITS_MAX: usize = 12;
 
-/// One `Classification`.
+/// A parsed `Classification` element.
 struct Class<'e> {
-    /// Its type in capitals, empty if it has none.
+    /// The upper-cased type code, or empty if absent.
     kind: String,
     element: &'e Element<'e>,
     /// The code without the points and spaces that group its digits.
@@ -43,7 +44,7 @@ impl Class<'_> {
 }
 
 impl Reader {
-    /// The digits of the code, empty if there is none that can be used.
+    /// Returns the digits of the commodity code, or an empty string if there is no usable code.
     pub(super) fn commodity_code(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
         let mut classes = Vec::new();
         for class in commodity
@@ -89,7 +90,7 @@ impl Reader {
         }
     }
 
-    /// Every whole commodity code in a goods item.
+    /// Returns every full commodity code in a goods item.
     pub(super) fn all_codes(&mut self, item: &Element<'_>) -> Vec<String> {
         let mut all = Vec::new();
         for class in item.all().filter(|element| element.name == "Classification") {
@@ -97,7 +98,7 @@ impl Reader {
                 .text_at(&["IdentificationTypeCode"])
                 .unwrap_or("HS")
                 .to_ascii_uppercase();
-            // Under an unknown type, the shape decides.
+            // If the type is unknown, recognise codes by their format.
             let is_code = |text: &str| match kind.as_str() {
                 kind if WHOLE.contains(&kind) => text.len() > 2,
                 kind if ADDITIONAL.contains(&kind) || kind == CHEMICAL => false,
@@ -140,7 +141,7 @@ impl Reader {
         }
     }
 
-    /// A code with the digits that other classes add to it, whether they repeat its beginning or not.
+    /// Extends `code` with digits from other classifications, which hold either a longer code or just a suffix.
     fn completed(&mut self, mut code: String, classes: &[Class<'_>]) -> String {
         for class in classes
             .iter()

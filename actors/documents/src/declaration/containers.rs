@@ -1,4 +1,4 @@
-//! What a declaration says about each of its containers.
+//! Splits a declaration into one manifest per container.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +15,10 @@ use portcullis_domain::text::Text;
 use super::{Declaration, DeclaredContainer, Equipment, Particulars};
 use crate::unread;
 
-/// Hexadecimal digits of the tag that tells declarants apart: enough for those who share a container, and too few to single one out
-/// among all traders.
+/// Length of the declarant tag, in hex digits. Long enough to distinguish declarants that share a container, but too
+/// short to identify a trader.
 const TAG_DIGITS: usize = 2;
-/// Who gave a declaration its reference: the first of these that it names.
+/// Roles that may have issued the declaration's reference, in order of precedence.
 const ISSUERS: [PartyRole; 4] = [
     PartyRole::Declarant,
     PartyRole::Agent,
@@ -27,11 +27,11 @@ const ISSUERS: [PartyRole; 4] = [
 ];
 
 impl Declaration {
-    /// What is declared about each container, in document order.
+    /// Returns the manifest and findings for each container, in document order.
     ///
-    /// Names and numbers of parties may belong to persons, so each is salted; `salt` must give random bytes.
-    /// Goods that several containers share lose their masses here: the whole mass belongs to no single container, and
-    /// a weighing must not be compared with it.
+    /// Party names and numbers may be personal data, so each is salted; `salt` must return random bytes. Masses are
+    /// omitted for goods spread over several containers, because their total must not be compared with the weight of a
+    /// single container.
     pub fn containers(&self, mut salt: impl FnMut() -> [u8; 16]) -> Vec<DeclaredContainer> {
         let shared = !self.is_alone()
             && self
@@ -97,7 +97,8 @@ impl Declaration {
             .collect()
     }
 
-    /// Each party once, in the order of roles. One that has a proper role is not repeated without.
+    /// Returns the deduplicated declaration-wide and scoped parties, sorted by role. A party already listed with a
+    /// specific role is not repeated as `Other`.
     fn parties_with<'a>(
         &'a self,
         own: &[&'a Particulars],
@@ -108,7 +109,7 @@ impl Declaration {
         let new = all.filter(|party| (values.insert(&party.1) || party.0 != PartyRole::Other) && seen.insert(*party));
         let mut parties = Vec::from_iter(new.take(PARTIES_MAX + 1));
         parties.sort_by_key(|(role, _)| *role);
-        // The list of all containers was cut if it is longer than a manifest's.
+        // A source list above the manifest limit was truncated during parsing, so report it too.
         let cut = own
             .iter()
             .map(|one| &one.parties)
@@ -152,7 +153,7 @@ impl Declaration {
         }
     }
 
-    /// Makes a declaration with at most one container be about `id`. Returns the different id that it named.
+    /// Assigns a declaration with at most one container to container `id`. Returns the declared id if it was different.
     pub fn assign(&mut self, id: &EquipmentId) -> Option<EquipmentId> {
         match self.equipment.as_mut_slice() {
             [] => self.equipment.push(Equipment {
@@ -174,9 +175,11 @@ impl Declaration {
         None
     }
 
-    /// What tells this declaration from others about the same container. A trader's reference is unique for that trader alone, so
-    /// it gets a tag: `2026-0001@3f`. The tag is a short hash of the reference and the declarant, and so differs between the
-    /// declarations of one declarant. Customs' reference is unique as it is.
+    /// Returns the reference that distinguishes this declaration from others for the same container.
+    ///
+    /// A trader's reference is only unique per trader, so it gets a tag: `2026-0001@3f`. The tag is a short hash of the
+    /// reference and the declarant, so it varies between a declarant's declarations. A customs reference is already
+    /// unique.
     fn reference(&self) -> Option<String> {
         let Some(local) = &self.local_reference else {
             return self.movement_reference.clone();
@@ -194,7 +197,7 @@ impl Declaration {
         Some(format!("{stem}@{}", digest.get(..TAG_DIGITS)?))
     }
 
-    /// Whether everything that is declared is in one container.
+    /// Returns whether all declared goods are in one container.
     fn is_alone(&self) -> bool {
         self.equipment.len() == 1 && self.equipment_named <= 1
     }
@@ -243,7 +246,7 @@ impl Declaration {
     }
 }
 
-/// A reference without the tag for its declarant, as release 0.2.0 read it.
+/// Strips the declarant tag from a reference, giving the form that release 0.2.0 used.
 pub fn untagged(reference: &str) -> &str {
     let is_tag = |tag: &str| tag.len() == TAG_DIGITS && tag.bytes().all(|byte| byte.is_ascii_hexdigit());
     reference

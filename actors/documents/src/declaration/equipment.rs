@@ -1,4 +1,4 @@
-//! The containers that a declaration names, wherever it names them.
+//! Collects the containers mentioned anywhere in a declaration.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,28 +11,28 @@ use super::{DeclarationError, EQUIPMENT_MAX, Equipment, shortened};
 use crate::several;
 use crate::xml::Element;
 
-/// Which container an element names.
+/// The containers that an element refers to.
 pub(super) enum ContainerReference {
     Known(Vec<EquipmentId>),
-    /// One whose id cannot be read.
+    /// The container id is invalid.
     Unreadable,
-    /// None at all.
+    /// The element identifies no container.
     Nothing,
 }
 
-/// The containers of a declaration while it is read.
+/// The containers found so far in a declaration.
 #[derive(Default)]
 pub(super) struct Containers {
     pub(super) known: Vec<Equipment>,
-    /// Where each of them is in `known`.
+    /// Indices into `known`.
     places: BTreeMap<EquipmentId, usize>,
     by_sequence: BTreeMap<String, Vec<EquipmentId>>,
-    /// Those whose ids cannot be read, as they are written.
+    /// The raw text of invalid container ids.
     pub(super) unreadable: BTreeSet<String>,
 }
 
 impl Reader {
-    /// Adds a container if it is new, and returns which one the element names.
+    /// Resolves the containers that `element` refers to, adding new ones to `containers`.
     pub(super) fn equipment(
         &mut self,
         element: &Element<'_>,
@@ -40,7 +40,7 @@ impl Reader {
     ) -> Result<ContainerReference, DeclarationError> {
         let sequence = element.text_at(&["SequenceNumeric"]).unwrap_or_default();
         let Some(written) = element.child("ID").and_then(|id| self.take(id)) else {
-            // A goods item may name a container of the consignment by its number alone.
+            // A goods item may refer to a container of the consignment by sequence number alone.
             if let Some(ids) = containers.by_sequence.get(sequence) {
                 return Ok(ContainerReference::Known(ids.clone()));
             }
@@ -95,7 +95,7 @@ impl Reader {
         for seal in element.children("Seal") {
             let written = (known.seals.len() < SEALS_MAX).then(|| self.text(seal, "ID")).flatten();
             for seal in several::numbers(&written.unwrap_or_default()) {
-                // What has no room here is still among the references.
+                // Seals that exceed these limits are still screened as references.
                 if known.seals.len() < SEALS_MAX && seal.len() <= TEXT_MAX && !known.seals.contains(&seal) {
                     known.seals.push(seal);
                 }

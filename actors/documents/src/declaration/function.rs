@@ -1,20 +1,20 @@
-//! What a message does: declare, correct or cancel.
+//! Determines whether a message is an original declaration, a correction or a cancellation.
 
 use super::{DeclarationError, shortened};
 use crate::xml::{Element, Place};
 
-/// The functions that a message with goods can have.
+/// The message function of a declaration that lists goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Function {
-    /// A declaration, or the same one sent again.
+    /// A new or retransmitted declaration.
     Original,
-    /// It takes the place of an earlier one.
+    /// Replaces an earlier declaration.
     Correction,
 }
 
 impl Function {
-    /// The function of a message, by its `FunctionCode` (UN/EDIFACT code list 1225). Some administrations send every later message
-    /// as a request (13), and tell them apart by `TypeCode`. A message without a code is an original.
+    /// Parses the `FunctionCode` (UN/EDIFACT code list 1225). Some administrations send every follow-up message as a
+    /// request (13) and distinguish them by `TypeCode`. A message without a code is an original.
     pub(super) fn of(root: &Element<'_>) -> Result<Self, DeclarationError> {
         let Some(element) = root.child("FunctionCode") else {
             return Ok(Self::Original);
@@ -42,7 +42,8 @@ impl Function {
     }
 }
 
-/// Whether a correction repeats the whole declaration. One that holds only what changes would erase the rest.
+/// Returns whether a correction repeats the whole declaration. Applying a partial correction would erase the omitted
+/// data.
 pub(super) fn is_complete(root: &Element<'_>) -> bool {
     let items: Vec<&Element<'_>> = root
         .children("GoodsShipment")
@@ -53,7 +54,7 @@ pub(super) fn is_complete(root: &Element<'_>) -> bool {
     let count = root
         .text_at(&["GoodsItemQuantity"])
         .and_then(|count| count.parse().ok());
-    // Pointers to single elements usually come with nothing but those, so completeness has to show.
+    // A correction with pointers usually contains only the changed elements, so require evidence that it is complete.
     let points = root.children("Amendment").any(|amendment| has(amendment, "Pointer"));
     let whole = match points {
         true => count == Some(items.len()) && all_have("Description") && all_have("Classification"),

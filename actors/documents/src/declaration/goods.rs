@@ -1,4 +1,4 @@
-//! Goods items: what they are, how much there is, and which containers they name.
+//! Parses goods items: their description, codes, quantities and containers.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, TEXT_MAX};
@@ -72,13 +72,13 @@ impl Reader {
                 ContainerReference::Nothing => {}
             }
         }
-        // Some profiles put the measures beside the commodity.
+        // Some profiles make `GoodsMeasure` a sibling of `Commodity` rather than a child.
         let measure = commodity
             .into_iter()
             .chain([element])
             .find_map(|parent| parent.child("GoodsMeasure"));
         let (gross, net) = self.masses(measure, &here);
-        // Type 1 is the origin proper, type 2 the one that a preference is claimed for.
+        // Type 1 is the non-preferential origin and takes precedence over type 2, the preferential origin.
         let (proper, others): (Vec<_>, Vec<_>) = element
             .children("Origin")
             .partition(|origin| origin.text_at(&["TypeCode"]) == Some("1"));
@@ -102,7 +102,7 @@ impl Reader {
         if item.commodity_code.is_empty() {
             item.commodity_code = codes.first().map_or("", String::as_str).into();
         }
-        // The item itself has the first number of class 1 or 7, or else the first.
+        // The main item gets the first UN number of class 1 or 7, falling back to the first of any class.
         item.dangerous_goods = numbers
             .iter()
             .copied()
@@ -115,7 +115,7 @@ impl Reader {
         })
     }
 
-    /// All descriptions of the goods, cut to the characters that a manifest may hold.
+    /// Joins all descriptions of the goods, truncated to `TEXT_MAX` characters.
     fn description(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> String {
         let elements = commodity.into_iter().flat_map(|parent| &parent.children);
         let describes = |element: &&Element<'_>| element.name.ends_with("Description") || element.name == "Name";
@@ -133,7 +133,7 @@ impl Reader {
         text
     }
 
-    /// The packages of all kinds together; none if no number is stated.
+    /// Sums the package counts of all packaging types. Returns `None` if no count is stated.
     fn packages(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<u32> {
         let counts = item
             .children("Packaging")
@@ -147,7 +147,7 @@ impl Reader {
             .map(|sum| u32::try_from(sum).unwrap_or(u32::MAX))
     }
 
-    /// Gross and net mass in grams.
+    /// Returns the gross and net mass, in grams.
     fn masses(&mut self, measure: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> (Option<u64>, Option<u64>) {
         let gross = measure.and_then(|parent| parent.child("GrossMassMeasure"));
         let net = measure.and_then(|parent| {
@@ -173,7 +173,7 @@ impl Reader {
         (gross, net)
     }
 
-    /// What the goods are worth: as invoiced, or else by the first other value that is stated and not zero.
+    /// Returns the invoiced value of the goods, falling back to the first other non-zero value.
     fn price(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
         const OTHERS: [&[&str]; 3] = [
             &["StatisticalValueAmount"],
@@ -191,7 +191,8 @@ impl Reader {
         price
     }
 
-    /// The sum of the invoice lines. A part of them would pass for a low price, so it is all or none.
+    /// Sums the invoice lines. Returns `None` if any line is unusable, because a partial sum would look like
+    /// undervaluation.
     fn invoiced(&mut self, commodity: &Element<'_>, here: &impl Fn(&str) -> String) -> Option<Amount> {
         let lines = commodity
             .children("InvoiceLine")
@@ -210,7 +211,7 @@ impl Reader {
         sum
     }
 
-    /// Every UN number in a goods item.
+    /// Returns every UN number in a goods item.
     fn un_numbers(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Vec<u16> {
         let mut numbers = Vec::new();
         for element in item.all().filter(|element| element.name == "UNDGID") {

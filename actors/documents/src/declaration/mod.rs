@@ -1,9 +1,9 @@
-//! Reader of WCO Data Model declarations (3.6), in the profile of the United Kingdom and those like it.
+//! Parses WCO Data Model 3.6 declarations in the United Kingdom's profile and similar ones.
 //!
-//! One declaration may name several containers and several goods items. Equipment stands under the consignment or under
-//! a goods item's commodity, depending on the declaration: both are read. Traders' XML is seldom tidy, so whatever
-//! leaves containers and goods readable is a finding; only what is no declaration, or is not there at all, is refused. Nothing
-//! that is declared is given to another container because its own could not be read.
+//! A declaration may list several containers and goods items. Equipment is accepted both under the consignment and
+//! under a goods item's commodity. Traders' XML is often irregular, so defects that leave the containers and goods
+//! readable become findings. A document is rejected only if it is not a usable declaration or lacks required data.
+//! Goods whose container id is unreadable are never reassigned to another container.
 //!
 //! Every element and attribute is used, reported as `TEXT_UNREAD` or `ELEMENT_UNUSED`, or listed as irrelevant in `unused`.
 
@@ -40,7 +40,7 @@ pub const VERSION: &str = "wco-declaration/4";
 /// Maximum number of containers in a declaration.
 pub const EQUIPMENT_MAX: usize = 200;
 
-/// A declaration.
+/// A parsed customs declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Declaration {
     /// SHA-256 of the document's bytes.
@@ -55,49 +55,51 @@ pub struct Declaration {
     pub kind: Option<String>,
     /// The containers, in document order.
     pub equipment: Vec<Equipment>,
-    /// How many containers are named, those included whose id cannot be read.
+    /// Number of containers listed, including those with unreadable ids.
     pub equipment_named: usize,
     /// Total gross mass as stated in the header, in grams.
     pub gross_mass_g: Option<u64>,
     /// The goods, in document order.
     pub goods: Vec<Goods>,
-    /// Who is named for all containers, by role. A value is that of [`PartyDetails`](portcullis_domain::manifest::PartyDetails).
+    /// The parties that apply to all containers, sorted by role. Each value is an encoded
+    /// [`PartyDetails`](portcullis_domain::manifest::PartyDetails).
     pub parties: Vec<(PartyRole, String)>,
     /// Country of dispatch, two letters, empty if not stated.
     pub dispatch_country: String,
     /// Means of transport on arrival: id and type of id, as stated.
     pub arrival_transport: Option<(String, String)>,
-    /// Where the goods are to be found, as stated.
+    /// Location of the goods, as stated.
     pub goods_location: Option<String>,
     /// Deviations from the standard, and inconsistencies.
     pub findings: Vec<Finding>,
     /// Direction, vessel, ports, and the bills of lading of all containers.
     pub routing: Routing,
-    /// What concerns only some containers.
+    /// Data that applies to only some of the containers.
     pub particulars: Vec<Particulars>,
     /// The references and vessels of all containers.
     pub identifiers: Identifiers,
 }
 
-/// What a goods item with containers of its own, or the element of one container, adds for those containers.
+/// Data that applies only to specific containers. It comes from a container's element, or from a goods item that lists
+/// its own containers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Particulars {
-    /// The containers.
+    /// The containers that the data applies to.
     pub equipment: Vec<EquipmentId>,
-    /// Further parties.
+    /// Additional parties.
     pub parties: Vec<(PartyRole, String)>,
-    /// Further bills of lading.
+    /// Additional bills of lading.
     pub bills: Vec<Bill>,
-    /// Further references and vessels.
+    /// Additional references and vessels.
     pub identifiers: Identifiers,
-    /// Text that was not read.
+    /// Findings about text that the parser did not use.
     pub findings: Vec<Finding>,
 }
 
 /// A container of a declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Equipment {
-    /// Its id.
+    /// The container number.
     pub id: EquipmentId,
     /// Size and type, empty if not stated.
     pub size_type: String,
@@ -108,28 +110,29 @@ pub struct Equipment {
 /// A goods item of a declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Goods {
-    /// What is declared.
+    /// The declared item.
     pub item: GoodsItem,
-    /// An item without a mass of its own for each further commodity code and UN number.
+    /// One extra item for each additional commodity code and UN number. Their mass is included in `item`.
     pub further: Vec<GoodsItem>,
-    /// The containers that the item itself names; none if it leaves that to the consignment.
+    /// The containers listed for this item. Empty if the consignment's containers apply.
     pub equipment: Vec<EquipmentId>,
-    /// It names a container whose id is unreadable, so it must not be assigned to containers that it does not name.
+    /// True if the item lists a container with an unreadable id. The item must then not be assigned to unlisted
+    /// containers.
     pub elsewhere: bool,
 }
 
-/// What a declaration says about one container.
+/// The declared data for one container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeclaredContainer {
     /// The container.
     pub equipment: EquipmentId,
-    /// Its goods and everything else that is declared.
+    /// The container's goods and all other declared data.
     pub manifest: Manifest,
     /// The findings of the declaration and of this container.
     pub findings: Vec<Finding>,
 }
 
-/// Why a document is not a declaration that can be used.
+/// An error from parsing a declaration.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DeclarationError {
     /// Not readable as XML.
@@ -148,13 +151,12 @@ pub enum DeclarationError {
     Several {
         /// The local name of the root.
         root: String,
-        /// How many.
+        /// The number of declarations found.
         count: usize,
     },
     /// A response from customs.
     #[error(
-        "this is a customs response (WCOTypeName {kind}, Response), not a declaration; send it to the \
-         notification intake"
+        "this is a customs response (WCOTypeName {kind}, Response), not a declaration; send the declaration instead"
     )]
     Answer {
         /// The stated type.
@@ -165,23 +167,23 @@ pub enum DeclarationError {
     Missing {
         /// The path of the element.
         path: &'static str,
-        /// What it is needed for.
+        /// Why the element is required.
         why: &'static str,
     },
-    /// A value that makes it another kind of message.
+    /// An element's value indicates an unsupported kind of message.
     #[error("{element} {place} is invalid: {why}; correct the declaration")]
     Value {
         /// The element's local name.
         element: &'static str,
-        /// Where it is.
+        /// The element's location.
         place: Place,
-        /// What is wrong.
+        /// Why the value is invalid.
         why: String,
     },
     /// A limit is exceeded.
     #[error("there are more than {limit} {what}; split the declaration")]
     Limit {
-        /// What there are too many of.
+        /// The kind of item being counted, such as "containers".
         what: &'static str,
         /// The limit.
         limit: usize,
@@ -189,13 +191,13 @@ pub enum DeclarationError {
     /// A file of another type.
     #[error("this is {found}, not a declaration; provide a WCO Data Model declaration (XML)")]
     FileType {
-        /// What it is, with its article.
+        /// The detected file type, such as "a PDF document".
         found: &'static str,
     },
-    /// A complete correction, which [`read_amendment`] takes.
+    /// A complete correction. Use [`read_amendment`] to parse it.
     #[error("this is a correction of an earlier declaration; amend the announcement with it")]
     Correction,
-    /// A correction that cannot take the place of the declaration.
+    /// An incomplete correction, which cannot replace the original declaration.
     #[error(
         "this correction contains only the changes; amend the announcement with the complete corrected declaration"
     )]
@@ -211,20 +213,22 @@ pub enum DeclarationError {
 /// Reads an original declaration.
 ///
 /// # Errors
-/// [`DeclarationError`] names the element, the place where it has one, the reason and what to do.
+/// Fails if `bytes` is not a usable original declaration. The [`DeclarationError`] gives the element, its location if
+/// known, the reason and a remedy.
 pub fn read(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
     read_as(bytes, &[Function::Original]).map_err(|error| with_file_type(error, bytes))
 }
 
-/// Reads a declaration that is to replace an earlier one: an original, or a correction that repeats everything.
+/// Reads a replacement for an earlier declaration: either an original or a complete correction.
 ///
 /// # Errors
-/// As [`read`], except for [`DeclarationError::Correction`].
+/// Fails like [`read`], but never with [`DeclarationError::Correction`].
 pub fn read_amendment(bytes: &[u8]) -> Result<Declaration, DeclarationError> {
     read_as(bytes, &[Function::Original, Function::Correction]).map_err(|error| with_file_type(error, bytes))
 }
 
-/// Every name and identifier in a document, including those of parties that manifests leave out. Empty if it is unreadable.
+/// Returns every name and identifier in a document, including those of parties omitted from manifests. Empty if parsing
+/// fails.
 pub fn names(bytes: &[u8]) -> Vec<String> {
     let collect = |source: Source<'_>| {
         let document = source.parse(&Limits::DECLARATION).ok()?;
@@ -305,7 +309,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
     Ok(read)
 }
 
-/// The declaration of a document with its meta data: at the root, or in the envelope in which it was submitted.
+/// Returns the `MetaData` and `Declaration` elements, which are at the root or inside a submission envelope.
 fn find<'e, 'a>(root: &'e Element<'a>) -> Result<(Option<&'e Element<'a>>, Option<&'e Element<'a>>), DeclarationError> {
     let several = |count| DeclarationError::Several {
         root: shortened(root.name),
@@ -327,7 +331,7 @@ fn find<'e, 'a>(root: &'e Element<'a>) -> Result<(Option<&'e Element<'a>>, Optio
     if root.name == "Declaration" {
         return Ok((None, Some(root)));
     }
-    // The same name stands for other things in envelopes.
+    // Envelopes also use the name `Declaration` for unrelated elements.
     let is_declaration =
         |element: &&Element<'_>| element.name == "Declaration" && element.child("GoodsShipment").is_some();
     let declarations: Vec<&Element<'_>> = root.all().filter(is_declaration).collect();

@@ -17,16 +17,16 @@ pub(super) struct Reader {
     findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
     used: BTreeSet<usize>,
-    /// The offsets of the commodity codes and UN numbers that an officer must read.
+    /// The offsets of commodity codes and UN numbers that were not fully parsed and need manual review.
     pub(super) unreadable: BTreeSet<usize>,
-    /// The offsets of the elements that concern only these containers.
+    /// Maps the offset of a container-specific element to the containers it applies to.
     pub(super) scopes: BTreeMap<usize, Vec<EquipmentId>>,
-    /// The first text that was cut off.
+    /// The finding for the first truncated text, if any.
     pub(super) cut_off: Option<Finding>,
 }
 
 impl Reader {
-    /// Starts with the findings of the XML parser.
+    /// Creates a reader, seeded with the XML parser's findings.
     pub(super) fn new(findings: Vec<Finding>) -> Self {
         Self {
             findings,
@@ -37,7 +37,7 @@ impl Reader {
         }
     }
 
-    /// All findings, ending with those about what was not used.
+    /// Returns all findings. Earlier findings are truncated if needed, so that those in `unused` always fit at the end.
     pub(super) fn finish(mut self, mut unused: Vec<Finding>) -> Vec<Finding> {
         unused.extend(self.cut_off);
         unread::truncate(&mut self.findings, FINDINGS_MAX - unused.len());
@@ -53,13 +53,13 @@ impl Reader {
         self.used.insert(element.offset);
     }
 
-    /// The text of an element, which counts as used; none if it is empty.
+    /// Marks `element` as used and returns its text, or `None` if it is empty.
     pub(super) fn take<'e>(&mut self, element: &'e Element<'_>) -> Option<&'e str> {
         self.mark_used(element);
         Some(element.trimmed()).filter(|text| !text.is_empty())
     }
 
-    /// The first text among some elements. Duplicates of it count as used.
+    /// Returns the first non-empty text in `elements`, and marks every element with that text as used.
     pub(super) fn take_first<'e>(&mut self, elements: impl Iterator<Item = &'e Element<'e>>) -> Option<&'e str> {
         let mut first = None;
         for element in elements.filter(|element| !element.trimmed().is_empty()) {
@@ -132,7 +132,7 @@ impl Reader {
             let first = goods.len();
             self.goods(shipment, &mut containers, &mut goods)?;
             if shipments.len() > 1 {
-                // What one shipment leaves to its consignment is not in the containers of another.
+                // Goods that list no container belong only to the containers of their own shipment.
                 let left = goods
                     .iter_mut()
                     .skip(first)
@@ -221,7 +221,7 @@ impl Reader {
         })
     }
 
-    /// The gross mass in the header, compared with that of the items.
+    /// Returns the header's gross mass in grams. Adds a finding if it differs from the sum of the items.
     fn total_mass(&mut self, root: &Element<'_>, goods: &[Goods]) -> Option<u64> {
         let total = self.mass(root.child("TotalGrossMassMeasure")?, &|name| name.to_owned())?;
         let mut of_items = goods.iter().map(|goods| goods.item.gross_mass_g);
@@ -233,7 +233,7 @@ impl Reader {
         Some(total)
     }
 
-    /// Compares stated counts with what is there.
+    /// Compares the header's item and package counts with the goods items.
     fn counts(&mut self, root: &Element<'_>, goods: &[Goods]) {
         let packages: u64 = goods
             .iter()

@@ -1,4 +1,4 @@
-//! Which elements may hold a reference, and which of those may be personal.
+//! Classifies the references in a declaration as personal or non-personal data.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use portcullis_domain::text::Text;
 
 use crate::xml::Element;
 
-/// Endings of the groups whose codes and ids are those of cargo, documents and places.
+/// Name suffixes of the groups whose codes and ids identify cargo, documents or places.
 const OF_CARGO: [&str; 19] = [
     "MetaData",
     "Declaration",
@@ -29,7 +29,7 @@ const OF_CARGO: [&str; 19] = [
     "DutyTaxFee",
     "TransportMeans",
 ];
-/// The elements in them that identify no person.
+/// Children of cargo groups that do not identify a person.
 const IMPERSONAL: [&str; 8] = [
     "ID",
     "Name",
@@ -40,10 +40,11 @@ const IMPERSONAL: [&str; 8] = [
     "Description",
     "CargoDescription",
 ];
-/// So many characters at the start of a party's digits give it away.
+/// Number of leading digits of a party's number that are enough to identify the party.
 const TELLTALE: usize = 8;
 
-/// Identification types 10 and 11 are of sea-going vessels, 80 and 81 of barges; modes 1 and 8 are by water.
+/// Returns whether `element` describes a vessel. Identification types 10 and 11 are sea-going vessels, 80 and 81 are
+/// barges, and modes 1 and 8 are transport by water.
 pub(super) fn is_vessel(element: &Element<'_>) -> bool {
     element.name.ends_with("TransportMeans")
         && match element.text_at(&["IdentificationTypeCode"]) {
@@ -52,19 +53,20 @@ pub(super) fn is_vessel(element: &Element<'_>) -> bool {
         }
 }
 
-/// Whether all in a group may be personal, although it is no party. A vehicle has a plate.
+/// Returns whether a non-party group may hold personal data, such as contact details or a vehicle's licence plate.
 pub(super) fn is_personal_group(element: &Element<'_>) -> bool {
     matches!(element.name, "Contact" | "Communication" | "Address")
         || (element.name.ends_with("TransportMeans") && !is_vessel(element))
 }
 
-/// Whether an element is known to identify no person.
+/// Returns whether an element is known not to identify a person.
 pub(super) fn is_impersonal(parent: &str, name: &str) -> bool {
     OF_CARGO.iter().any(|ending| parent.ends_with(ending))
         && (IMPERSONAL.contains(&name) || name.ends_with("Code") || name.ends_with("ReferenceID"))
 }
 
-/// The numbers of a declaration's parties. References of consignments, authorisations and guarantees embed them.
+/// Prefixes of the parties' identification numbers. Consignment, authorisation and guarantee references often embed
+/// these numbers.
 pub(super) struct PartyNumbers(BTreeSet<Vec<u8>>);
 
 impl PartyNumbers {
@@ -84,7 +86,8 @@ impl PartyNumbers {
         let mut parts = keys
             .iter()
             .flat_map(|key| key.as_bytes().windows(TELLTALE).chain([key.as_bytes()]));
-        // A consignment reference is a year's digit, a country and the number of a trader, who need not be a party.
+        // A unique consignment reference (UCR) is a year digit, a country code and a trader's number. That trader need
+        // not be a listed party.
         let is_ucr = |key: &Text| {
             key.as_bytes().get(..3 + TELLTALE).is_some_and(|start| {
                 (0..)

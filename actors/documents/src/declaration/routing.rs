@@ -1,4 +1,4 @@
-//! The direction, the vessel and the ports of a declaration.
+//! Parses the direction, vessel and ports of a declaration.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Timestamp;
@@ -9,7 +9,7 @@ use super::reader::Reader;
 use crate::xml::Element;
 
 impl Reader {
-    /// Without bills of lading, which may differ between containers.
+    /// Reads the routing. Bills of lading are omitted because they may differ between containers.
     pub(super) fn routing(&mut self, root: &Element<'_>) -> Routing {
         let kind = root.text_at(&["TypeCode"]).unwrap_or_default().to_ascii_uppercase();
         let direction = match kind.get(..2) {
@@ -56,7 +56,8 @@ impl Reader {
         routing
     }
 
-    /// Identification type 10 is an IMO number, 11 the name of a sea-going vessel; mode 1 is by sea.
+    /// Copies the details of a sea-going vessel into `call`. Identification type 10 is an IMO number, 11 is a vessel
+    /// name, and mode 1 is sea transport.
     fn vessel(&mut self, means: &Element<'_>, leaves: bool, call: &mut VesselCall) {
         let kind = means.text_at(&["IdentificationTypeCode"]);
         if !(matches!(kind, Some("10" | "11")) || kind.is_none() && means.text_at(&["ModeCode"]) == Some("1")) {
@@ -70,7 +71,7 @@ impl Reader {
                 "ID" if kind == Some("11") => self.fill(&mut call.vessel_name, child, means.name),
                 "Name" => self.fill(&mut call.vessel_name, child, means.name),
                 "JourneyID" => self.fill(&mut call.voyage, child, means.name),
-                // The other time is that of the port at the other end.
+                // An import's departure time and an export's arrival time refer to the other port, so skip them.
                 name if name.ends_with("ArrivalDateTime") && !leaves => self.time(&mut call.arrives_at, child),
                 name if name.ends_with("DepartureDateTime") && leaves => self.time(&mut call.departs_at, child),
                 _ => {}
@@ -95,7 +96,7 @@ impl Reader {
         }
     }
 
-    /// A second or unreadable time stays unused.
+    /// Sets `target` from `element`. A conflicting or invalid time is left unused.
     fn time(&mut self, known: &mut Option<Timestamp>, element: &Element<'_>) {
         let text = element.children.first().unwrap_or(element);
         if let Some(at) = timestamp(text.trimmed()).filter(|at| known.is_none_or(|known| known == *at)) {
@@ -105,7 +106,7 @@ impl Reader {
     }
 }
 
-/// `CCYYMMDD[HHMM[SS]]`, then optionally `Z` or an offset. A time without one is read as UTC.
+/// Parses `CCYYMMDD[HHMM[SS]]` with an optional `Z` or UTC offset. Defaults to UTC.
 fn timestamp(text: &str) -> Option<Timestamp> {
     let (digits, zone) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let digits = format!(
@@ -120,7 +121,7 @@ fn timestamp(text: &str) -> Option<Timestamp> {
         (5, Ok(both)) => both / 100 * 60 + both % 100,
         _ => return None,
     };
-    // Years that begin in March end with the leap day.
+    // Count years from March, so that the leap day comes last.
     let (years, months) = (year - i64::from(month <= 2), (month + 9) % 12);
     let days = years * 365 + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469;
     let minutes = (days * 24 + part(8, 2, 23)?) * 60 + part(10, 2, 59)? - offset_minutes;

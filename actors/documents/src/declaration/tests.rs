@@ -1,4 +1,4 @@
-//! Real declarations against a table read by eye, the deviations one by one, and hostile input.
+//! Tests the parser on real declarations, individual deviations from the standard, and malicious input.
 
 mod accounting;
 mod edge_cases;
@@ -14,8 +14,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::test_data;
 
-/// What a file says: name, LRN, kind, container, commodity code, description starts with, gross g, net g, packages,
-/// origin, amount in hundredths of GBP, importer, declarant, dispatch, findings.
+/// Expected values: file name, LRN, kind, container, commodity code, description prefix, gross and net mass in grams,
+/// packages, origin, amount in hundredths of GBP, importer, declarant, dispatch country, findings.
 type Row = (
     &'static str,
     &'static str,
@@ -39,7 +39,8 @@ use FindingCode::{
     LeadingWhitespace as Space, XmlDeclarationMissing as NoXml,
 };
 
-/// Read by eye from the files. Each mass lacks a unit, which is one finding for each; so is each kind of unused element.
+/// Transcribed from the files, independently of the parser. Expect one finding per mass (all lack a unit) and one per
+/// kind of unused element.
 const TABLE: [Row; 9] = [
     (
         "Step1_TT_IM002a.XML",
@@ -432,7 +433,7 @@ fn missing_masses_and_containers_are_findings() {
     assert_eq!(
         codes(&read),
         [FindingCode::ValueUnreadable, FindingCode::EquipmentMissing, Unused],
-        "its seal is left out with it"
+        "the ignored container's seal should be reported as unused"
     );
 }
 

@@ -1,13 +1,13 @@
 //! Units of mass, by their codes in UN/ECE Recommendation 20.
 
-/// Nanograms of a gram.
+/// One gram, in nanograms.
 const GRAM: u64 = 1_000_000_000;
-/// The avoirdupois pound, exactly.
+/// One avoirdupois pound, in nanograms (exact).
 const POUND: u64 = 453_592_370_000;
-/// A seven-thousandth of it.
+/// One grain, in nanograms.
 const GRAIN: u64 = POUND / 7_000;
 
-/// Decimal places to which a stated mass is read: as many as the Data Model allows.
+/// Precision of a parsed mass: the maximum that the WCO Data Model allows.
 pub(super) const PLACES: usize = 6;
 
 /// A unit of mass.
@@ -21,7 +21,8 @@ impl Unit {
         nanograms: 1_000 * GRAM,
     };
 
-    /// The unit of a code in capitals. `KG`, `KGS`, `LB` and `LBS` are no codes, and can mean nothing else.
+    /// Looks up an upper-case unit code. Also accepts `KG`, `KGS`, `LB` and `LBS`, which are non-standard but
+    /// unambiguous.
     pub(super) fn of(code: &str) -> Option<Self> {
         let nanograms = match code {
             "MC" => GRAM / 1_000_000,

@@ -1,15 +1,15 @@
-//! What an element or attribute that the reader did not use can be. Repeats and the elements of other national profiles are
-//! reported without being known.
+//! Classifies the elements and attributes that the parser did not use. The rules follow naming conventions, so repeated
+//! elements and those from unknown national profiles are reported too.
 
 use crate::goods_codes::says_none;
 use crate::unread::{Relevance, is_phrase};
 use crate::xml::Element;
 
-/// The Data Model ends each name with the kind of its value: these are masses, sizes, money, counts and times.
+/// Data Model names end in their value type. These suffixes mark masses, sizes, money, counts and times.
 const VALUES: [&str; 5] = ["Measure", "Amount", "Quantity", "RateNumeric", "DateTime"];
-/// Endings of codes, positions and references. They are irrelevant unless they hold a phrase or are repeated.
+/// Suffixes of codes, positions and references. Such elements are irrelevant unless they hold a phrase or are repeated.
 const CODES: [&str; 4] = ["Code", "Numeric", "Indicator", "ID"];
-/// Endings of the names of groups that describe a place, a vehicle or a telephone number, with all that is in them.
+/// Name suffixes of groups that describe a place, a vehicle or a telephone number. Also applies to their descendants.
 const IRRELEVANT_GROUPS: [&str; 5] = ["Location", "Office", "TradeTerms", "TransportMeans", "Communication"];
 /// Elements that describe the message or the packing.
 const IRRELEVANT: [&str; 6] = [
@@ -20,7 +20,7 @@ const IRRELEVANT: [&str; 6] = [
     "PackingMaterialDescription",
     "IssueLocationID",
 ];
-/// Beginnings of the attributes that say how a value is written.
+/// Name prefixes of attributes that only describe a value's format.
 const NOTATION: [&str; 9] = [
     "unit",
     "currency",
@@ -41,12 +41,12 @@ pub(super) fn is_irrelevant_group(name: &str) -> bool {
     ends_in(name, &IRRELEVANT_GROUPS)
 }
 
-/// Whether a time has its text in this child.
+/// Returns whether `name` is the child that holds the value of a `DateTime` parent.
 fn is_time_text(parent: &str, name: &str) -> bool {
     parent.ends_with("DateTime") && name.starts_with("DateTime")
 }
 
-/// Whether an element is a mass, an amount, a count or a time, by its name and its text.
+/// Returns whether an element is a mass, amount, count or time, based on its name and text.
 pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
     (ends_in(element.name, &VALUES) || is_time_text(parent, element.name))
         && !element
@@ -54,7 +54,8 @@ pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
             .contains(|c: char| c.is_alphabetic() && !matches!(c, 'T' | 'Z'))
 }
 
-/// For the text of an element. `repeated`: its predecessor has the same name and another text.
+/// Classifies an unused element's text. `repeated` is true if the previous sibling has the same name but different
+/// text.
 pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: bool, repeated: bool) -> Relevance {
     let (name, text) = (element.name, element.trimmed());
     let of_goods = match parent {

@@ -72,7 +72,8 @@ impl Reader {
         }
     }
 
-    /// A number times 10^`places`. A non-standard format is reported; an ambiguous or invalid number is omitted.
+    /// Parses a number and scales it by 10^`places`. Reports non-standard formats, and returns `None` for an ambiguous
+    /// or invalid number.
     pub(super) fn number(&mut self, text: &str, places: usize, field: &str, what: &str) -> Option<u64> {
         if let Some(value) = scaled(text, places) {
             return Some(value);
@@ -117,7 +118,7 @@ impl Reader {
         if shaped { code.to_owned() } else { String::new() }
     }
 
-    /// The text of a child, cut to what a manifest may hold.
+    /// Returns the text of the child `name`, truncated to `TEXT_MAX` bytes.
     pub(super) fn text(&mut self, parent: &Element<'_>, name: &str) -> Option<String> {
         let mut text = normalised(self.take(parent.child(name)?)?);
         if text.len() > TEXT_MAX {
@@ -139,7 +140,8 @@ pub(super) fn normalised(text: &str) -> String {
     text.nfc().map(plain).collect()
 }
 
-/// A decimal number times 10^`places`, rounded half up; none if it is negative, malformed or too large.
+/// Parses a decimal and scales it by 10^`places`, rounding half up. Returns `None` if it is negative, malformed or too
+/// large.
 fn scaled(text: &str, places: usize) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! One pass over every element: it takes parties and bills of lading wherever they stand, and accounts for all the rest.
+//! Traverses all elements once, collecting parties, bills of lading and references at any depth and reporting unused
+//! content.
 
 use std::collections::BTreeSet;
 
@@ -14,13 +15,13 @@ use crate::several;
 use crate::unread::{self, Account, Relevance};
 use crate::xml::Element;
 
-/// The offset of an element, the name of its parent, and its own name or that of an attribute.
+/// An element's byte offset, the parent's name, and the element or attribute name.
 type Place<'e> = (usize, &'e str, &'e str);
 
-/// Free text that often names a party, and is screened as one.
+/// Free-text elements that often mention a party, and are therefore screened as parties.
 const REMARKS: [&str; 3] = ["StatementDescription", "MarksNumbersID", "Content"];
 
-/// What the pass has found about all containers, or about some.
+/// The data collected for one scope: either all containers or a subset.
 #[derive(Default)]
 struct Found<'e> {
     particulars: Particulars,
@@ -34,9 +35,9 @@ pub(super) struct Walk<'r, 'e> {
     values: Account<Place<'e>>,
     scoped: Vec<Particulars>,
     party_numbers: PartyNumbers,
-    /// The offsets of the elements that are part of a party's value.
+    /// The offsets of elements already included in a party.
     in_parties: BTreeSet<usize>,
-    /// The present element is within a party, an address or a vehicle.
+    /// True while visiting a party, an address or a vehicle.
     is_personal: bool,
 }
 
@@ -73,14 +74,15 @@ impl Found<'_> {
         let particulars = &mut self.particulars;
         particulars.findings.extend(findings(&self.text));
         particulars.parties.sort_by_key(|(role, _)| *role);
-        // One more than a manifest takes is enough to report it.
+        // Retain one party beyond the limit, so that the overflow is reported later.
         particulars.parties.truncate(PARTIES_MAX + 1);
         self.particulars
     }
 }
 
 impl<'r, 'e> Walk<'r, 'e> {
-    /// What concerns all containers, and what concerns only some. `root` is the declaration or the meta data around it.
+    /// Returns the details shared by all containers, and the container-specific details. `root` is the declaration or
+    /// its enclosing `MetaData`.
     pub(super) fn run(
         reader: &'r mut Reader,
         root: &'e Element<'e>,
@@ -95,7 +97,8 @@ impl<'r, 'e> Walk<'r, 'e> {
             in_parties: BTreeSet::new(),
             is_personal: false,
         };
-        // The first party of a role is part of the declaration's reference, and must be the same in every release.
+        // Add these parties first. The first party of a role is hashed into the declaration's reference, so the order
+        // must be stable across releases.
         let shipment = declaration.child("GoodsShipment");
         let holders = [
             shipment,
@@ -113,13 +116,13 @@ impl<'r, 'e> Walk<'r, 'e> {
         (all, walk.scoped)
     }
 
-    /// The parser limits the depth.
+    /// Visits `element` and its descendants. The XML parser's depth limit bounds the recursion.
     fn visit(&mut self, parent: &'e str, element: &'e Element<'e>, in_irrelevant: bool, repeated: bool) {
         let scope = self.reader.scopes.remove(&element.offset);
         let outer = scope.is_some().then(|| std::mem::take(&mut self.current));
         let role = role_of(element.name);
         let in_irrelevant = role.is_none() && (in_irrelevant || unused::is_irrelevant_group(element.name));
-        // Traders write explanations in place of the number of a document.
+        // Traders sometimes put free text in a document's `ID`.
         let is_reference = element.name == "ID" && parent.ends_with("Document");
         if let Some(role) = role {
             self.party(element, role, true);
@@ -158,7 +161,7 @@ impl<'r, 'e> Walk<'r, 'e> {
         }
     }
 
-    /// Keeps the references of an element that was not read as something else, and the names of a vessel.
+    /// Collects vessel names, and the references in any element that was not parsed as something else.
     fn identify(&mut self, parent: &str, element: &Element<'_>) {
         let (identifiers, text) = (&mut self.current.particulars.identifiers, element.trimmed());
         if references::is_vessel(element) {
@@ -195,7 +198,8 @@ impl<'r, 'e> Walk<'r, 'e> {
         }
     }
 
-    /// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
+    /// Adds a party's identifiers, then its name. The identifier comes first because it represents the trader. The name
+    /// is needed because most watch lists have only names.
     fn party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
         let mut take = |part: &'e Element<'e>| {
             self.in_parties.insert(part.offset);
@@ -244,7 +248,7 @@ impl<'r, 'e> Walk<'r, 'e> {
 
     fn remark(&mut self, element: &'e Element<'e>) {
         let text = self.reader.take(element).unwrap_or_default();
-        // Statements about who declares have only the role as their text.
+        // A statement that indicates the declarant contains only a role name, which needs no screening.
         let is_role = ["importer", "exporter"]
             .iter()
             .any(|role| text.eq_ignore_ascii_case(role));
@@ -272,7 +276,8 @@ impl<'r, 'e> Walk<'r, 'e> {
         }
     }
 
-    /// By UN/EDIFACT code list 1001, with or without the `N` of the European Union.
+    /// Adds the bills of lading in a transport document. Type codes follow UN/EDIFACT code list 1001, with or without
+    /// the EU's `N` prefix.
     fn bill(&mut self, document: &'e Element<'e>) {
         let house = match document.text_at(&["TypeCode"]).map(|code| code.trim_start_matches('N')) {
             Some("703" | "714") => true,

@@ -1,4 +1,5 @@
-//! What a workbook has besides its cells' values: merged ranges, hidden rows and columns, comments, text boxes, pictures and page headers.
+//! Extracts workbook content other than cell values: merged ranges, hidden rows and columns, comments, text boxes,
+//! pictures and page headers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Cursor, Read as _};
@@ -15,23 +16,23 @@ use super::workbook::{Budget, UNPACKED_MAX, damaged};
 /// The annotations of one sheet. Lines count from 1, columns from 0.
 #[derive(Debug, Default)]
 pub(crate) struct Annotations {
-    /// The last line of each range that is merged over several rows, by its first column and line.
+    /// Maps the first (column, line) of each multi-row merged range to its last line.
     pub(crate) merged: BTreeMap<(usize, u64), u64>,
     pub(crate) hidden_rows: BTreeSet<u64>,
     pub(crate) has_hidden_columns: bool,
-    /// Comments by line and column. A formula that was saved without its value has an empty text.
+    /// Cell comments by (line, column). An empty string marks a formula that was saved without its value.
     pub(crate) asides: BTreeMap<(u64, usize), String>,
     /// Text boxes, page headers and page footers.
     pub(crate) texts: Vec<String>,
     pub(crate) pictures: Vec<Picture>,
 }
 
-/// The parts of a workbook's archive.
+/// A workbook's ZIP archive of XML parts.
 pub(super) struct Package<'b> {
     archive: ZipArchive<Cursor<&'b [u8]>>,
-    /// Several sheets may refer to one part.
+    /// Limits the total bytes read, since several sheets may refer to the same part.
     read: Budget,
-    /// The part of each sheet, by the sheet's name.
+    /// Maps sheet names to part paths.
     sheets: BTreeMap<String, String>,
 }
 
@@ -145,7 +146,7 @@ impl<'b> Package<'b> {
         Ok(all)
     }
 
-    /// The kind and path of the parts that a part refers to, by their ids.
+    /// Returns the relationships of `part`, as a map from id to (type, target path).
     fn related(&mut self, part: &str) -> Result<BTreeMap<String, (String, String)>, TableError> {
         let (folder, name) = part.rsplit_once('/').unwrap_or(("", part));
         let mut related = BTreeMap::new();
@@ -158,7 +159,7 @@ impl<'b> Package<'b> {
         Ok(related)
     }
 
-    /// Visits the nodes of a part, and says whether it exists.
+    /// Visits the XML nodes of `part`. Returns false if the part does not exist.
     fn scan(&mut self, part: &str, mut visit: impl FnMut(Node<'_>)) -> Result<bool, TableError> {
         let Ok(member) = self.archive.by_name(part) else {
             return Ok(false);
@@ -210,7 +211,7 @@ fn resolve(folder: &str, target: &str) -> String {
     steps.join("/")
 }
 
-/// The line and column of a reference such as `B7`.
+/// Parses a cell reference such as `B7` into (line, column).
 fn cell(reference: &str) -> Option<(u64, usize)> {
     let (letters, line) = reference.split_at(reference.find(|c: char| !c.is_ascii_uppercase())?);
     let letters = Some(letters).filter(|letters| (1..=3).contains(&letters.len()))?;
@@ -220,7 +221,7 @@ fn cell(reference: &str) -> Option<(u64, usize)> {
     Some((line.parse().ok()?, column - 1))
 }
 
-/// A page header without its codes, such as `&C`, `&12`, `&KFF0000` and `&"Arial,Bold"`.
+/// Strips formatting codes such as `&C`, `&12`, `&KFF0000` and `&"Arial,Bold"` from a page header.
 fn without_codes(text: &str) -> String {
     let mut parts = text.split('&');
     let first = parts.next();

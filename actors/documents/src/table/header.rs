@@ -1,4 +1,4 @@
-//! Finding the header of a table by the names of its columns.
+//! Locates a table's header row by its column names.
 
 use std::collections::BTreeSet;
 
@@ -7,21 +7,22 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::{TableError, shortened};
 
-/// The header is among so many rows; what stands above it is a title or how the file was made.
+/// Number of rows searched for the header, which may follow a title or export metadata.
 const HEADER_ROWS: usize = 20;
 
-/// The row that names the most of the wanted columns.
+/// The row that contains the most required column names.
 pub(super) struct Header {
-    /// Rows before it.
+    /// The 0-based row index.
     pub(super) row: usize,
     pub(super) line: u64,
     pub(super) names: Vec<String>,
-    /// How many of the wanted columns it names.
+    /// The number of required columns present.
     found: usize,
 }
 
 impl Header {
-    /// The best header among the first rows of several candidates, which come with their lines; of equally good ones the first.
+    /// Returns the best header in the leading rows of any candidate (a sheet or separator). Each row is paired with its
+    /// line number. The first match wins ties.
     pub(super) fn find<C: Copy>(
         candidates: impl Iterator<Item = (C, impl Iterator<Item = (u64, StringRecord)>)>,
         wanted: &[&str],
@@ -51,7 +52,7 @@ impl Header {
         best
     }
 
-    /// The wanted columns that it lacks, for a message; none if it has them all.
+    /// Formats the missing required columns for an error message. Returns `None` if all are present.
     pub(super) fn missing(&self, wanted: &[&str]) -> Option<String> {
         let there: BTreeSet<String> = self.names.iter().map(|name| folded(name)).collect();
         let missing = wanted.iter().filter(|name| !there.contains(&folded(name)));
@@ -59,7 +60,7 @@ impl Header {
         (!missing.is_empty()).then(|| missing.join(", "))
     }
 
-    /// Its columns, for a message.
+    /// Formats the column names for an error message.
     pub(super) fn listed(&self) -> String {
         let names = self.names.iter().map(String::as_str).filter(|name| !name.is_empty());
         let all = Vec::from_iter(names).join(", ");
@@ -68,7 +69,7 @@ impl Header {
     }
 }
 
-/// The error for a table without any of the wanted columns.
+/// Builds the error for a table with none of the required columns.
 pub(super) fn absent(wanted: &[&str], first_line: &str) -> TableError {
     let some: Vec<String> = wanted.iter().take(3).map(|name| format!("{name:?}")).collect();
     TableError::Header {

@@ -1,22 +1,22 @@
-//! Where a picture or an embedded file lies on a sheet.
+//! The position of a picture or embedded file on a sheet.
 
-/// The usual height of a row, in English Metric Units.
+/// The default row height, in English Metric Units.
 pub(super) const ROW_EMU: u64 = 190_500;
-/// The most rows that a logo is high.
+/// Maximum height of a logo, in rows.
 const LOGO_ROWS_MAX: u64 = 10;
 
-/// Lines count from 1. The first one is 0 if the place is unknown.
+/// A picture's vertical extent. Lines are 1-based, and `first_line` is 0 if the position is unknown.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Picture {
     pub(super) first: u64,
-    /// The line in which it ends, if it is anchored there.
+    /// The line of the bottom anchor, if there is one.
     pub(super) last: Option<u64>,
-    /// Its height in usual rows, if that is stated.
+    /// The height in default-height rows, or 0 if not stated.
     pub(super) rows: u64,
 }
 
 impl Picture {
-    /// Its first and last line.
+    /// Returns the first and last line that the picture covers.
     pub(crate) fn lines(self) -> (u64, u64) {
         (
             self.first,
@@ -26,7 +26,7 @@ impl Picture {
         )
     }
 
-    /// Whether it is small and stands above this line.
+    /// Returns whether the picture is small enough to be a logo and is positioned above `line`.
     pub(crate) fn is_logo_above(self, line: u64) -> bool {
         let (first, last) = self.lines();
         (1..line).contains(&first)

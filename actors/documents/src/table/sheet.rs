@@ -1,4 +1,4 @@
-//! A whole sheet or text file as rows of cells, for readers that find their own tables in it.
+//! Loads a whole worksheet or text file as rows of cells, for parsers that locate tables themselves.
 
 use std::collections::BTreeMap;
 
@@ -9,26 +9,26 @@ use super::annotations::Annotations;
 use super::{SEPARATORS, TableError, header, reader, workbook};
 use crate::file_type;
 
-/// The separator of a text file is chosen by so many rows.
+/// Number of rows sampled to detect a text file's separator.
 const SAMPLE_ROWS: usize = 200;
 
 /// A worksheet, or a text file.
 #[derive(Debug, Default)]
 pub(crate) struct Sheet {
     pub(crate) name: String,
-    /// Its position in the workbook, from 1.
+    /// The 1-based position in the workbook.
     pub(crate) number: usize,
     pub(crate) hidden: bool,
-    /// None in a workbook.
+    /// `None` for a workbook.
     pub(crate) separator: Option<u8>,
-    /// The rows that are not empty, with their lines from 1.
+    /// The non-empty rows, with their 1-based line numbers.
     pub(crate) rows: Vec<(u64, StringRecord)>,
-    /// The numbers whose format has a word, as they are shown, by line and column: `24.5 t`.
+    /// The displayed text, such as `24.5 t`, of cells whose number format includes a unit. Keyed by (line, column).
     pub(crate) with_units: BTreeMap<(u64, usize), String>,
     pub(crate) annotations: Annotations,
 }
 
-/// The sheets that are not empty. A text file is split with the separator that gets the highest `score`.
+/// Returns the non-empty sheets. A text file is split with the separator that gets the highest `score`.
 pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Vec<Sheet>, TableError> {
     let mut sheets = if file_type::name_of(bytes) == Some(file_type::EXCEL_WORKBOOK) {
         workbook::sheets(bytes)?
@@ -48,7 +48,7 @@ pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Ve
     Ok(sheets)
 }
 
-/// The error for sheets without a header.
+/// Builds the error for a file in which no header was found.
 pub(crate) fn no_header(bytes: &[u8], sheets: &[Sheet], wanted: &[&str]) -> TableError {
     let first = sheets
         .iter()
@@ -69,7 +69,7 @@ fn of_text(text: &str, separator: u8, limit: usize) -> Result<Sheet, TableError>
     let bytes = text.as_bytes();
     for row in reader(text, separator).into_records() {
         let row = row.map_err(|error| TableError::Quotes(error.to_string()))?;
-        // The parser's position is before the line ends that it skips.
+        // The CSV parser reports a position before any line breaks that it skips, so count those too.
         let start = row.position().map_or(0, |position| position.byte() as usize);
         while let Some(byte) = bytes
             .get(counted)

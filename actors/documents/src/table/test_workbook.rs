@@ -24,14 +24,14 @@ pub(crate) fn zip(members: &[(String, String)]) -> Vec<u8> {
     [&archive[..], &directory, b"PK\x05\x06", end.as_flattened(), &[0; 2]].concat()
 }
 
-/// A workbook with these rows in its sheets. Shared string 0 is "Name", and style 1 is a date.
+/// Builds a workbook from the row XML of each sheet. Shared string 0 is "Name", and style 1 is a date.
 pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
     let sheets = Vec::from_iter(sheets.iter().map(|rows| format!("<sheetData>{rows}</sheetData>")));
     package(&sheets, &[], &[])
 }
 
-/// The same from the whole content of each sheet, with hidden sheets (from 1) and further parts. Style 2 shows tonnes, and style 3 shows
-/// kilograms as tonnes.
+/// Builds a workbook from the full XML content of each sheet. `hidden` lists 1-based sheet numbers, and `parts` adds
+/// archive entries. Style 2 displays tonnes, and style 3 displays kilograms as tonnes.
 pub(crate) fn package(sheets: &[String], hidden: &[usize], parts: &[(&str, &str)]) -> Vec<u8> {
     const KINDS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let each = |text: &dyn Fn(usize) -> String| (1..=sheets.len()).map(text).collect::<String>();

@@ -1,4 +1,4 @@
-//! The sheets of an Excel workbook (`.xlsx`) as rows of text, at a bounded cost.
+//! Reads the sheets of an Excel workbook (`.xlsx`) as rows of text, within resource limits.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -20,10 +20,10 @@ const CELLS_MAX: u64 = 16 << 20;
 const MEMBERS_MAX: u64 = 4_096;
 /// Maximum number of sheets.
 const SHEETS_MAX: u64 = 256;
-/// 10000-01-01, the first day that Excel cannot show, as its serial number.
+/// The serial number of 10000-01-01, the first date that Excel cannot display.
 const DAYS_END: f64 = 2_958_466.0;
 
-/// The remaining budget of a limit.
+/// Tracks usage of a resource against a limit.
 pub(super) struct Budget {
     what: &'static str,
     limit: u64,
@@ -44,7 +44,7 @@ impl Budget {
     }
 }
 
-/// All worksheets, in their order.
+/// Reads all worksheets, in order.
 pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     check_unpacked_size(bytes, UNPACKED_MAX)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
@@ -57,7 +57,7 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     let is_hidden = |sheet: &calamine::Sheet| sheet.visible != SheetVisible::Visible;
     let hidden: Vec<bool> = workbook.sheets_metadata().iter().map(is_hidden).collect();
     for (at, (name, hidden)) in names.into_iter().zip(hidden).enumerate() {
-        // Cell by cell: a whole range would be as large as its furthest cell is far.
+        // Stream the cells: loading a dense range would allocate everything up to the furthest cell.
         let mut reader = match workbook.worksheet_cells_reader(&name) {
             Err(XlsxError::NotAWorksheet(_)) => continue,
             reader => reader.map_err(damaged)?,
@@ -110,7 +110,8 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, TableError> {
     Ok(sheets)
 }
 
-/// The words in a number format such as `0.0" t"`, with the divisor that commas after the digits stand for.
+/// Extracts the divisor and unit text from a number format such as `0.0" t"`. Each comma after the digits divides by
+/// 1,000.
 fn unit_of(format: &str) -> Option<(f64, String)> {
     let (mut unit, mut digits, mut chars) = (String::new(), String::new(), format.chars());
     while let Some(c) = chars.next() {
@@ -138,7 +139,7 @@ pub(super) fn damaged(error: impl std::fmt::Display) -> TableError {
     TableError::Workbook(error.to_string().chars().take(200).collect())
 }
 
-/// What follows each local file header of an archive.
+/// Yields the data that follows each local file header in a ZIP archive.
 fn packed_parts(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     const SIGNATURE: &[u8] = b"PK\x03\x04";
     /// The fixed part of a local file header, which ends with the lengths of the name and of the extra field.
@@ -153,20 +154,20 @@ fn packed_parts(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Visits the compressed parts of an archive, also of a damaged one, until a limit is reached.
+/// Decompresses and visits the parts of a possibly damaged archive, up to the size and entry limits.
 pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
     let mut left = UNPACKED_MAX;
     for data in packed_parts(bytes).take(MEMBERS_MAX as usize) {
         let (mut decoder, mut part) = (DeflateDecoder::new(data), Vec::new());
-        // What precedes the damage is kept.
+        // Ignore errors and use the data decoded so far.
         let _ = decoder.by_ref().take(left).read_to_end(&mut part);
         left = left.saturating_sub(decoder.total_out().max(decoder.total_in()));
         visit(&part);
     }
 }
 
-/// Refuses an archive that unpacks to more than `limit` bytes. The sizes that it states may be false, so whatever follows a local
-/// file header is inflated and counted.
+/// Rejects an archive that decompresses to more than `limit` bytes. Declared sizes are untrusted, so the data after
+/// every local file header is inflated and counted.
 fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
     let mut members = Budget::new(MEMBERS_MAX, "parts");
     let mut unpacked = Budget::new(limit, "bytes when unpacked");
@@ -174,14 +175,14 @@ fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
     for data in packed_parts(bytes) {
         members.spend(1)?;
         let mut decoder = DeflateDecoder::new(data);
-        // A member that is stored as it is does not inflate, and was counted with the archive.
+        // An uncompressed entry fails to inflate, but was already counted in the archive's size.
         let _ = io::copy(&mut decoder.by_ref().take(limit + 1), &mut io::sink());
         unpacked.spend(decoder.total_out().max(decoder.total_in()))?;
     }
     Ok(())
 }
 
-/// A cell as it would stand in a CSV file. A formula gives the value that was saved with it.
+/// Formats a cell as it would appear in a CSV file. Formulas yield their cached value.
 fn text<'c>(cell: &'c DataRef<'_>) -> Cow<'c, str> {
     match cell {
         DataRef::Empty => "".into(),
@@ -204,7 +205,7 @@ fn number(value: f64) -> String {
     }
 }
 
-/// A date in ISO 8601; a duration, or a time without a date, in seconds.
+/// Formats a date as ISO 8601. A duration, or a time without a date, is formatted in seconds.
 fn moment(value: &ExcelDateTime) -> String {
     let days = value.as_f64();
     if value.is_duration() || !(1.0..DAYS_END).contains(&days) {

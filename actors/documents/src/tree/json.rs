@@ -1,4 +1,4 @@
-//! Reads JSON straight into a tree, which keeps repeated keys and stops at the limit.
+//! Deserializes JSON directly into a tree, preserving duplicate keys and enforcing a limit on the number of values.
 
 use std::fmt;
 
@@ -6,14 +6,14 @@ use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visi
 
 use super::Node;
 
-/// Items repeat their array's name, so a long one would multiply the size.
+/// Keys are truncated because each array item copies its array's key, which multiplies the memory use.
 const NAME_CHARS_MAX: usize = 128;
 
 impl Node {
-    /// The nameless root of a JSON document. The items of an outermost array are named `item`.
+    /// Parses a JSON document into an unnamed root. The items of a top-level array are named `item`.
     ///
     /// # Errors
-    /// If it is malformed or has more than `values_max` values.
+    /// Fails if the JSON is malformed or has more than `values_max` values.
     pub fn of_json(text: &str, values_max: usize) -> Result<Self, serde_json::Error> {
         let (mut nodes, mut count) = (Vec::new(), 0);
         let mut parser = serde_json::Deserializer::from_str(text);

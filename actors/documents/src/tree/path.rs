@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::Node;
 
-/// Whether a text matches a pattern, in which `*` stands for any characters. ASCII case is ignored.
+/// Returns whether `text` matches `pattern`, in which `*` is a wildcard. ASCII case is ignored.
 pub fn matches(pattern: &str, text: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else {
         return pattern.eq_ignore_ascii_case(text);
@@ -18,11 +18,11 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
 
-/// Selects nodes below a given one.
+/// A parsed path that selects descendants of a node.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Path {
-    /// As written in the mapping.
+    /// The path's source text.
     pub text: String,
     steps: Vec<Step>,
 }
@@ -34,7 +34,7 @@ struct Step {
     predicates: Vec<Predicate>,
 }
 
-/// A child that is missing counts as empty.
+/// A condition on a child's text. A missing child is treated as empty.
 #[derive(Debug, Clone)]
 struct Predicate {
     child: String,
@@ -105,21 +105,21 @@ impl Step {
 }
 
 impl Path {
-    /// The selected nodes that have a text, in document order.
+    /// Returns the matching nodes with non-empty text, in document order.
     pub fn select<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
         let mut found = self.nodes(root);
         found.retain(|node| !node.text.is_empty());
         found
     }
 
-    /// Whether it leads to a value, even an empty one. An element that only holds other elements has none.
+    /// Returns whether the path matches a value, even an empty one. An element with only child elements is not a value.
     pub fn exists(&self, root: &Node) -> bool {
         let is_value =
             |node: &Node| !node.text.is_empty() || node.children.iter().all(|child| child.name.starts_with('@'));
         self.nodes(root).into_iter().any(is_value)
     }
 
-    /// The same path, whose conditions only require that the child which they test exists.
+    /// Returns a copy whose predicates only require the tested child to exist, whatever its value.
     pub fn for_any_value(&self) -> Self {
         let mut path = self.clone();
         for predicate in path.steps.iter_mut().flat_map(|step| &mut step.predicates) {
@@ -128,7 +128,7 @@ impl Path {
         path
     }
 
-    /// The selected nodes, with or without a text.
+    /// Returns all matching nodes, including those without text.
     pub fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
         // Authors often start a path with the root's name.
         let names_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.takes(root));
@@ -137,12 +137,13 @@ impl Path {
         found
     }
 
-    /// The first text that it selects.
+    /// Returns the first non-empty text among the matching nodes.
     pub fn first_text<'a>(&self, root: &'a Node) -> Option<&'a str> {
         self.select(root).first().map(|node| node.text.as_str())
     }
 
-    /// Visits each node once. `open` has the steps that a child of `node` may take.
+    /// Collects matches, visiting each node once. `active` holds the indices of the steps that a child of `node` may
+    /// match.
     fn walk<'a>(&self, node: &'a Node, open: &[usize], found: &mut Vec<&'a Node>) {
         for child in &node.children {
             let taken = open.iter().filter(|at| self.steps[**at].takes(child)).map(|at| at + 1);

@@ -1,10 +1,11 @@
 //! A hardened, lenient reader of small XML documents.
 //!
-//! Devices and traders write XML that a strict parser stops at, and some of it is hostile. So this reader is lenient in
-//! form (a prefix that was never declared, a byte-order mark, white space or processing instructions before the root are
-//! noted and read; any encoding that a document declares and browsers know is decoded) and strict in cost: size, depth,
-//! elements, attributes and text are capped, a DOCTYPE is refused whole, and no entity but the five of XML itself exists. It
-//! does no I/O, and nothing external is ever fetched.
+//! Devices and traders send XML that a strict parser would reject, and some input is malicious. This parser is lenient
+//! about form: it accepts undeclared prefixes, a byte-order mark and leading whitespace with a finding, skips
+//! processing instructions, and decodes any declared encoding that browsers support.
+//!
+//! It is strict about resources: size, depth, elements, attributes and text are capped, any DOCTYPE is rejected, and
+//! only the five predefined entities are resolved. It does no I/O and never fetches external resources.
 
 mod element;
 mod parser;
@@ -30,13 +31,13 @@ pub struct Limits {
     pub attributes: usize,
     /// Text of one element, in bytes.
     pub text: usize,
-    /// Namespace prefixes in scope at one place.
+    /// Namespace prefixes in scope at the same time.
     pub prefixes: usize,
 }
 
 impl Limits {
-    /// For detector files: one portal pass of half a minute is 3.4 MB and 13,000 elements. A device that puts each record into
-    /// the one before gets deep.
+    /// Limits for detector files. A 30-second portal pass has 3.4 MB and 13,000 elements. The depth allows for devices
+    /// that nest each record inside the previous one.
     pub const READING: Self = Self {
         bytes: 32 << 20,
         depth: 128,
@@ -46,7 +47,8 @@ impl Limits {
         prefixes: 64,
     };
 
-    /// For declarations: a real one is 20 kB; one of 999 goods items, the most that customs takes, is about 10 MB.
+    /// Limits for declarations. A typical declaration is 20 kB, or about 10 MB with the customs maximum of 999 goods
+    /// items.
     pub const DECLARATION: Self = Self {
         bytes: 16 << 20,
         depth: 48,
@@ -57,7 +59,7 @@ impl Limits {
     };
 }
 
-/// Where something is in a document.
+/// A location in a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     /// Local names from the root, joined by `/`; empty before the root.
@@ -76,52 +78,52 @@ impl fmt::Display for Place {
     }
 }
 
-/// Why a document cannot be read.
+/// An error from decoding or parsing XML.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum XmlError {
-    /// Larger than the limit.
+    /// The document exceeds the size limit.
     #[error("the document has {size} bytes and the limit is {limit}; send it in parts")]
     TooLarge {
-        /// Its size in bytes.
+        /// The document size, in bytes.
         size: usize,
         /// The limit in bytes.
         limit: usize,
     },
-    /// Nothing but white space and comments.
+    /// The document contains only whitespace and comments.
     #[error("the document has no root element; it is empty or not XML")]
     NoRoot,
     /// Not text in a supported encoding.
     #[error("the text cannot be decoded at byte {offset}: {detail}; declare its actual encoding, or send it as UTF-8")]
     Encoding {
-        /// Bytes from the start.
+        /// The byte offset of the error.
         offset: usize,
-        /// What is wrong.
+        /// A description of the problem.
         detail: String,
     },
-    /// A document type, which could declare entities.
+    /// The document has a DOCTYPE, which could declare entities.
     #[error("a DOCTYPE was found {place}; document types are rejected because they can declare entities: remove it")]
     Doctype {
-        /// Where.
+        /// The location of the DOCTYPE.
         place: Place,
     },
-    /// An entity other than the five of XML, or a character that XML forbids.
+    /// A reference to an entity that is not predefined, or to a character that XML forbids.
     #[error(
         "the reference &{name}; {place} is not one of &lt; &gt; &amp; &apos; &quot; or a legal character: write the character itself"
     )]
     Entity {
-        /// Its name, shortened.
+        /// The entity name, truncated.
         name: String,
-        /// Where.
+        /// The location of the reference.
         place: Place,
     },
-    /// One of the other limits.
+    /// A limit other than the document size is exceeded.
     #[error("there are more than {limit} {what} {place}; simplify or split the document")]
     Limit {
-        /// What there are too many of.
+        /// The kind of item being counted, such as "elements".
         what: &'static str,
         /// The limit.
         limit: usize,
-        /// Where.
+        /// The location at which the limit was exceeded.
         place: Place,
     },
     /// The document ends early.
@@ -130,12 +132,12 @@ pub enum XmlError {
         /// The innermost open element, and where the document ends.
         place: Place,
     },
-    /// Anything else that is not XML.
+    /// Any other well-formedness error.
     #[error("not well-formed {place}: {detail}; correct the document")]
     Malformed {
-        /// What is wrong.
+        /// A description of the problem.
         detail: String,
-        /// Where.
+        /// The location of the error.
         place: Place,
     },
 }

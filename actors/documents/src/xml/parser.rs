@@ -16,11 +16,11 @@ pub(super) struct Parser<'a> {
     source: &'a Source<'a>,
     limits: Limits,
     open: Vec<Element<'a>>,
-    /// Declared prefixes with the depth of their element and their namespace.
+    /// Namespace declarations in scope, as (element depth, prefix, URI).
     scope: Vec<(usize, &'a str, Cow<'a, str>)>,
-    /// With its namespace.
+    /// The first root element and its namespace.
     pub(super) root: Option<(Element<'a>, Option<String>)>,
-    /// Other documents may follow.
+    /// Whether concatenated documents are accepted. Roots after the first are collected in `further`.
     joined: bool,
     pub(super) further: Vec<Element<'a>>,
     namespace: Option<String>,
@@ -167,7 +167,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// The local name; a prefix that nothing declares is noted once.
+    /// Strips the prefix from a name, recording each undeclared prefix once.
     fn local(&mut self, qualified: &'a str) -> &'a str {
         let Some((prefix, local)) = qualified.split_once(':') else {
             return qualified;
@@ -205,7 +205,7 @@ impl<'a> Parser<'a> {
             };
         };
         if element.text.is_empty() {
-            // White space between elements is layout; white space after text belongs to it.
+            // Drop indentation between elements, but preserve whitespace that follows text.
             if !blank {
                 element.text = piece;
             }
@@ -244,7 +244,7 @@ impl<'a> Parser<'a> {
         use quick_xml::errors::{IllFormedError, SyntaxError};
         let offset = usize::try_from(self.reader.error_position()).unwrap_or(0);
         match error {
-            // The reader meets these only at the end of the input.
+            // These errors occur only at the end of the input.
             quick_xml::Error::Syntax(kind) if *kind != SyntaxError::InvalidBangMarkup => XmlError::Truncated {
                 place: self.place(self.source.text.len()),
             },
@@ -311,7 +311,8 @@ impl<'a> Parser<'a> {
     }
 
     fn place(&self, offset: usize) -> Place {
-        /// Maximum path segments, from the innermost, and characters per segment. Paths of normal documents are not truncated.
+        /// Maximum number of path segments (the innermost are retained) and of characters per segment. Normal documents
+        /// stay below both.
         const NAMED: (usize, usize) = (12, 48);
         let left_out = self.open.len().saturating_sub(NAMED.0);
         let start = (left_out > 0).then(|| "...".to_owned());
@@ -360,7 +361,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// The name of the first reference in a text that is not one of XML's five, for an error message.
+/// Returns the name of the first unresolvable reference in `text`, for an error message.
 fn bad_reference(text: &str) -> String {
     let names = text
         .split('&')
@@ -372,7 +373,7 @@ fn bad_reference(text: &str) -> String {
     shortened(names.clone().find(bad).unwrap_or_default())
 }
 
-/// Characters below space that XML 1.0 does not allow.
+/// Returns whether `character` is a control character that XML 1.0 forbids.
 fn forbidden(character: char) -> bool {
     (character < ' ') & (character != '\t') & (character != '\n') & (character != '\r')
 }

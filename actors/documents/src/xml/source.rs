@@ -1,4 +1,4 @@
-//! Decodes bytes by their byte-order mark, else by the encoding that the document declares.
+//! Decodes a document using its byte-order mark, falling back to its declared encoding.
 
 use std::borrow::Cow;
 
@@ -12,21 +12,21 @@ use super::{Document, Limits, XmlError};
 #[derive(Debug)]
 pub struct Source<'a> {
     pub(super) text: Cow<'a, str>,
-    /// Bytes before the text, so that offsets count from the start of what was sent.
+    /// Bytes skipped before `text`. Added to offsets so that they are relative to the original input.
     pub(super) skipped: usize,
     pub(super) byte_order_mark: bool,
     /// The declared encoding, if it is wrong.
     pub(super) misdeclared: Option<String>,
-    /// Where a character was cut in half by the end of the input.
+    /// The offset of an incomplete character at the end of the input, if any.
     pub(super) cut_at: Option<usize>,
 }
 
 impl<'a> Source<'a> {
-    /// Detects UTF-8 and UTF-16 from the first bytes, else uses the declared encoding: any of the WHATWG
-    /// Encoding Standard, including their Windows names.
+    /// Detects UTF-8 and UTF-16 from the first bytes, and otherwise uses the declared encoding. Supports all encodings
+    /// in the WHATWG Encoding Standard, and their Windows aliases.
     ///
     /// # Errors
-    /// [`XmlError::TooLarge`] and [`XmlError::Encoding`].
+    /// Fails with [`XmlError::TooLarge`] or [`XmlError::Encoding`].
     pub fn decode(bytes: &'a [u8], limits: &Limits) -> Result<Self, XmlError> {
         if bytes.len() > limits.bytes {
             return Err(XmlError::TooLarge {
@@ -71,7 +71,7 @@ impl<'a> Source<'a> {
         }
         match std::str::from_utf8(rest) {
             Ok(text) => source.text = Cow::Borrowed(text),
-            // A character cut in half at the very end: read what is there, so that the error can name the open element.
+            // The last character is incomplete. Parse the valid prefix, so that the error can report the open element.
             Err(error) if error.error_len().is_none() => {
                 let whole = rest.get(..error.valid_up_to()).unwrap_or_default();
                 source.text = String::from_utf8_lossy(whole);
@@ -105,19 +105,19 @@ impl<'a> Source<'a> {
         })
     }
 
-    /// Reads the elements.
+    /// Parses the text into an element tree.
     ///
     /// # Errors
-    /// Every other variant of [`XmlError`]. Offsets count bytes of the text as UTF-8.
+    /// Fails with [`XmlError`] if the document is malformed, is truncated or exceeds a limit. Offsets are in bytes of
+    /// the text as UTF-8.
     pub fn parse(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
         self.read(limits, false)
     }
 
-    /// Reads the elements of a file in which several documents may follow each other, as some devices write a document for each
-    /// interval.
+    /// Parses a file of one or more concatenated documents. Some devices write one document per measurement interval.
     ///
     /// # Errors
-    /// The same as [`parse`](Self::parse), except for what follows the first root.
+    /// Fails like [`parse`](Self::parse), except that additional root elements are allowed.
     pub fn parse_joined(&self, limits: &Limits) -> Result<Document<'_>, XmlError> {
         self.read(limits, true)
     }
@@ -139,7 +139,7 @@ impl<'a> Source<'a> {
     }
 }
 
-/// The encoding that an XML declaration at the start names, in lower case.
+/// Returns the lower-cased encoding label from a leading XML declaration.
 fn declared_encoding(bytes: &[u8]) -> Option<String> {
     let start = bytes.iter().position(|byte| !byte.is_ascii_whitespace())?;
     let rest = bytes.get(start..)?;
@@ -167,12 +167,12 @@ enum Declared {
     Legacy(&'static Encoding),
 }
 
-/// The encoding of a name in lower case; none if it is not known.
+/// Resolves a lower-case encoding label. Returns `None` if it is unknown.
 fn encoding_of(label: &str) -> Option<Declared> {
     let label = match label {
-        // Each byte below 128 is that character in UTF-8, too, and the others are an error in both.
+        // Bytes below 128 mean the same in ASCII and UTF-8, and a stray higher byte is an error in both.
         "us-ascii" | "ascii" | "utf8" => "utf-8",
-        // Names of Windows and of Java, which the standard leaves out.
+        // Windows and Java aliases that the WHATWG standard omits.
         "cp932" | "windows-932" => "shift_jis",
         "cp936" | "windows-936" | "ms936" => "gbk",
         "cp949" | "ms949" | "uhc" => "euc-kr",
@@ -190,7 +190,7 @@ fn encoding_of(label: &str) -> Option<Declared> {
     })
 }
 
-/// The offset of the first byte sequence that is invalid in an encoding.
+/// Returns the offset of the first byte sequence that is invalid in `encoding`.
 fn first_malformed(encoding: &'static Encoding, bytes: &[u8]) -> usize {
     let mut decoder = encoding.new_decoder_without_bom_handling();
     let mut text = String::with_capacity(4096);

@@ -1,4 +1,5 @@
-//! CUSCAR: equipment, then consignments with their parties and goods, which SGP places in the equipment.
+//! Parses CUSCAR cargo manifests. A message lists equipment, then consignments with their parties and goods. SGP
+//! segments assign the goods to the equipment.
 
 pub(super) mod structured;
 
@@ -39,28 +40,30 @@ enum Group {
 #[derive(Debug, Default)]
 struct Consignment {
     parties: Vec<Party>,
-    /// The consignment whose parties apply if this one names none.
+    /// Index of the consignment to inherit parties from if this consignment has no traders.
     master: Option<usize>,
-    /// The parties that stand before a bill's reference, with its qualifier. They apply to each further bill of that kind.
+    /// A bill reference's qualifier and the parties that precede it. They also apply to later bills with that
+    /// qualifier.
     common: Option<(String, Vec<Party>)>,
     route: Route,
     itinerary: Itinerary,
     origin: Text,
-    /// The equipment that it names for all its goods.
+    /// Indices of the equipment listed for the consignment as a whole.
     equipment: BTreeSet<usize>,
     goods: Vec<Goods>,
-    /// The number of them that name a container.
+    /// The number of goods items that list a container.
     placed_items: usize,
-    /// The masses that it states for all its goods.
+    /// The stated total masses of the consignment.
     total: Goods,
-    /// Further bills follow under its CNI, and its total may include them.
+    /// More bills follow under the same CNI, so `total` may include their goods.
     is_continued: bool,
     bills: Bills,
     /// The document number of CNI.
     document: Option<Bill>,
-    /// It follows another bill under the same CNI.
+    /// The consignment follows another bill under the same CNI.
     continues: bool,
-    /// The position of the first bill of each kind. The references before it hold for each further bill of that kind.
+    /// Segment position of the first bill with each qualifier. References before that position also apply to later
+    /// bills with the qualifier.
     first_bills: BTreeMap<Text, usize>,
     /// Remarks and contacts.
     remarks: Vec<Party>,
@@ -72,7 +75,8 @@ impl Consignment {
         self.parties.iter().any(|party| party.role != PartyRole::Other)
     }
 
-    /// Gives its total to its only goods item. A total that the items do not repeat within 1 % is reported.
+    /// Fills in a sole goods item's masses from the total. Adds a finding if the total differs from the sum of the
+    /// items by more than 1%.
     fn settle_total(&mut self) {
         self.notes.extend(std::mem::take(&mut self.total.notes).finish());
         let total = &self.total.item;
@@ -110,14 +114,14 @@ impl Consignment {
     }
 }
 
-/// What is in one container.
+/// The contents of one container.
 #[derive(Debug, Default)]
 struct Load {
     goods: Vec<GoodsItem>,
-    /// For each of them, the bill of its consignment.
+    /// The bill of lading for each entry in `goods`.
     bills: Vec<Option<BillNo>>,
     consignments: BTreeSet<usize>,
-    /// The positions of its goods items: consignment and item.
+    /// The source goods items, as (consignment index, item index).
     items: Vec<(usize, usize)>,
 }
 
@@ -126,12 +130,12 @@ pub(super) struct Cuscar {
     group: Group,
     equipment: Vec<Equipment>,
     by_number: HashMap<String, usize>,
-    /// The equipment whose EQD has not come, each with the number of consignments when it was first named.
+    /// Equipment with no EQD so far. Maps its index to the number of consignments at its first mention.
     undescribed: BTreeMap<usize, usize>,
     /// Parties of the whole message, such as the carrier.
     parties: Vec<Party>,
     consignments: Vec<Consignment>,
-    /// The numbers of containers and of consignments according to CNT before the first consignment.
+    /// The container and consignment counts from the CNT segments before the first consignment.
     stated: [Option<usize>; 2],
     cni_count: usize,
 }
@@ -156,7 +160,7 @@ impl Cuscar {
             consignment.equipment.insert(index);
         }
         let (list, notes) = match (group, self.consignments.last_mut()) {
-            // A party after the last EQD may be meant for all of them.
+            // A party after the last EQD may apply to all containers.
             (_, None) if is_nad => (&mut self.parties, &mut header.notes),
             (_, Some(consignment)) if is_nad => (&mut consignment.parties, &mut consignment.notes),
             (Group::Equipment(index), _) => {
@@ -180,7 +184,7 @@ impl Cuscar {
         Ok(())
     }
 
-    /// Takes everything but parties, and moves on to the group that the segment begins.
+    /// Processes everything except parties, and switches group if the segment starts a new one.
     fn take_values(
         &mut self,
         segment: &Segment<'_>,
@@ -192,7 +196,7 @@ impl Cuscar {
             match self.group {
                 Group::Header => {}
                 Group::Equipment(index) => self.equipment[index].itinerary.take(segment, header.ports),
-                // One goods item's port of discharge says nothing about the others.
+                // One goods item's foreign port of discharge does not apply to the other items.
                 Group::Goods if !header.ports.is_here(&segment.place()) => {}
                 Group::Consignment | Group::Goods => self.consignment().itinerary.take(segment, header.ports),
             }
@@ -248,7 +252,7 @@ impl Cuscar {
                         .add(ENTRY_BYTES + parties::value_of(party).len())?;
                 }
                 let earlier = self.consignment();
-                // A CNI that repeats its first bill is not the master of the next.
+                // If the CNI number just repeats the first bill, it is not a master bill for the next consignment.
                 let document = earlier
                     .document
                     .clone()
@@ -286,7 +290,7 @@ impl Cuscar {
             ("SGP", number) if in_consignment && !number.is_empty() => {
                 self.place(segment.text(0, 0, 35), segment.get(1, 0).parse().ok(), segment, budget)?;
             }
-            // A national profile without EQD.
+            // One national profile puts the container number in FTX instead of EQD.
             ("FTX", _) if self.group == Group::Goods && names_container(segment) => {
                 header.notes.add(
                     FindingCode::ElementMisplaced,
@@ -322,7 +326,7 @@ impl Cuscar {
     fn consignment(&mut self) -> &mut Consignment {
         self.consignments
             .last_mut()
-            .expect("its segments are taken only after one has begun")
+            .expect("a consignment is started before its segments are processed")
     }
 
     fn begin(&mut self, master: Option<usize>, header: &Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
@@ -339,7 +343,7 @@ impl Cuscar {
         Ok(())
     }
 
-    /// The index of the equipment with this number, which is added if it is new.
+    /// Returns the index of the equipment with this number, adding the equipment if it is new.
     fn named(&mut self, written: &str, segment: &Segment<'_>, budget: &mut Budget) -> Result<usize, ReadError> {
         let written = cut(written, 35);
         let number = EquipmentId::new(written).map_or_else(|_| written.to_owned(), |id| id.to_string());
@@ -362,7 +366,7 @@ impl Cuscar {
         }
     }
 
-    /// Puts the current goods item, or else the whole consignment, into a container.
+    /// Assigns the current goods item to a container, or the whole consignment if outside a goods group.
     fn place(
         &mut self,
         written: &str,
@@ -395,7 +399,7 @@ impl Cuscar {
         Ok(())
     }
 
-    /// A bill that follows goods and has neither goods nor a container is a further bill of those goods.
+    /// Merges each trailing bill, which has neither goods nor containers, into the preceding consignment.
     fn join_trailing_bills(&mut self, budget: &mut Budget) -> Result<(), ReadError> {
         for at in 1..self.consignments.len() {
             if let [earlier, bill] = &mut self.consignments[at - 1..=at]
@@ -410,7 +414,8 @@ impl Cuscar {
         Ok(())
     }
 
-    /// Refuses an amendment that cannot be given to a container, and keeps a change without goods from erasing any.
+    /// Rejects an amendment that does not identify its containers. Treats a change without goods as an addition, so
+    /// that it cannot erase existing goods.
     fn check_amendment(&self, loads: &[Load], header: &mut Header<'_>) {
         if !matches!(
             header.message.function,
@@ -436,7 +441,8 @@ impl Cuscar {
         }
     }
 
-    /// Distributes the goods. Goods that name no container are given to one only where no other reading is possible.
+    /// Distributes the goods to the containers. Goods that list no container are assigned only if the choice is
+    /// unambiguous.
     fn loads(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<Load>, ReadError> {
         if !self.consignments.iter().any(Consignment::is_placed) {
             let is_full = |index: &usize| !self.equipment[*index].empty && self.equipment[*index].id().is_ok();
@@ -455,7 +461,7 @@ impl Cuscar {
             consignment.settle_total();
             let is_placed = consignment.is_placed();
             if !is_placed && consignment.goods.is_empty() {
-                // It may be the master bill of those that follow.
+                // This may be the master bill of the following consignments.
                 self.parties.append(&mut consignment.parties);
                 self.parties.append(&mut consignment.remarks);
                 let shared = consignment.notes.take_shared();
@@ -542,7 +548,7 @@ impl Cuscar {
                 }
                 equipment.notes.share(&of_consignments[*number], budget)?;
             }
-            // Beside containers that all have their goods, a consignment without one is break bulk.
+            // Warn only for laden containers without goods. If there are none, the unplaced goods are break bulk.
             equipment
                 .notes
                 .extend((has_unplaced && load.goods.is_empty() && !equipment.empty).then(unplaced));
@@ -572,13 +578,14 @@ impl Cuscar {
         parties::combined(all, &mut equipment.notes, budget)
     }
 
-    /// The itinerary of each consignment in a container, and the container's own if it may add to them.
+    /// Returns the itinerary of each consignment in a container. Adds the container's own if it has no consignments or
+    /// mentions this port.
     fn itineraries(&self, equipment: &Equipment, load: &Load, header: &Header<'_>) -> Vec<Itinerary> {
         let outer = equipment.itinerary.within(&header.itinerary);
         let mut itineraries = Vec::new();
         for consignment in load.consignments.iter().map(|number| &self.consignments[*number]) {
             let master = consignment.master.map(|master| &self.consignments[master].itinerary);
-            // An earlier bill under the same CNI can keep a consignment here, but not send it on.
+            // Inherit from an earlier bill under the same CNI only if that bill is not bound for another port.
             let master = master.map(|master| master.within(&outer));
             let master = master.filter(|master| master.other_port().is_none());
             itineraries.push(consignment.itinerary.within(master.as_ref().unwrap_or(&outer)));
@@ -674,7 +681,7 @@ impl Cuscar {
     }
 }
 
-/// Whether FTX holds a container number and nothing else.
+/// Returns whether an FTX segment holds only a container number.
 pub(super) fn names_container(ftx: &Segment<'_>) -> bool {
     let is_number = |id: EquipmentId| id.as_str().len() == 11 && Iso6346::of(id.as_str()) != Iso6346::Other;
     ftx.qualifier() == "TRA" && ftx.lines(3).count() == 1 && EquipmentId::new(ftx.peek(3, 0)).is_ok_and(is_number)

@@ -1,4 +1,4 @@
-//! One piece of equipment: EQD and the segments that belong to it.
+//! Parses an equipment group: an EQD segment and the segments that belong to it.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ use crate::error::ReadError;
 use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, Skipped};
 use crate::limits::Budget;
 
-/// Words by which a remark on an empty container says no more than that.
+/// Words in an empty container's description that do not indicate cargo.
 const EMPTY_WORDS: [&str; 10] = [
     "EMPTY",
     "EMPTIES",
@@ -35,22 +35,23 @@ const EMPTY_WORDS: [&str; 10] = [
     "GENERAL",
 ];
 
-/// An empty container may weigh so much more than the tare that is assumed for it, as a tank or a flat rack does.
+/// How far an empty container may exceed its assumed tare, in grams. Allows for tanks and flat racks.
 const TARE_MARGIN_G: u64 = 3_000_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Equipment {
-    /// Position of the segment that names it; 0 for a stowage cell whose EQD is still to come.
+    /// Position of the segment that identifies the equipment, or 0 for a stowage cell with no EQD yet.
     pub(super) segment: usize,
     pub(super) written: String,
-    /// Data element 8053; empty if goods are said to be in it, whatever it is.
+    /// The equipment type (data element 8053). Cleared when goods are assigned to the equipment, so that it is treated
+    /// as a container.
     pub(super) qualifier: String,
     pub(super) size_type: Option<Text>,
-    /// Data element 8249.
+    /// The equipment status (data element 8249).
     pub(super) status: String,
     pub(super) empty: bool,
     pub(super) full: bool,
-    /// What its own FTX say about the cargo.
+    /// The cargo description from this group's FTX segments.
     pub(super) description: Text,
     pub(super) parties: Vec<Party>,
     pub(super) bills: Bills,
@@ -65,21 +66,21 @@ pub(super) struct Equipment {
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
     pub(super) sites: Sites,
-    /// The number of other containers in its bundle, which its mass includes.
+    /// The number of other containers bundled with this container. The stated mass includes them.
     attached: u64,
-    /// The message lists it more than once.
+    /// Whether the message lists this container more than once.
     repeated: bool,
     dangerous: Vec<GoodsItem>,
-    /// Masses and texts now belong to the last DGS.
+    /// Whether subsequent masses and texts belong to the most recent DGS segment.
     in_dangerous: bool,
     pub(super) moved: Option<DateTime>,
-    /// A time that stands in for a missing `moved`.
+    /// Fallback for a missing `moved_at`.
     pub(super) executed: Option<DateTime>,
     pub(super) notes: Notes,
 }
 
 impl Equipment {
-    /// Takes a segment of its group.
+    /// Processes one segment of the equipment group.
     pub(super) fn take(&mut self, segment: &Segment<'_>, message_type: MessageType, ports: Ports<'_>) {
         take_bill(segment, &mut self.bills);
         match (segment.tag(), segment.qualifier()) {
@@ -94,7 +95,7 @@ impl Equipment {
                 if !segment.get(4, 0).is_empty() {
                     cut(segment.get(4, 0), 3).clone_into(&mut self.status);
                 }
-                // Code list 8169. A manifest may describe a container twice, and then full prevails.
+                // Code list 8169. If a manifest lists a container as both full and empty, treat it as full.
                 let (empty, full) = (
                     segment.get(5, 0) == "4",
                     matches!(segment.get(5, 0), "5" | "6" | "7" | "8"),
@@ -115,7 +116,7 @@ impl Equipment {
             }
             ("DTM", "203" | "ACT") if self.moved.is_none() => self.executed = segment.date_time(&mut self.notes),
             ("TDT", "20") => segment.leave_unused(),
-            // One more than a manifest takes is enough to refuse it.
+            // Stop one item past the manifest limit, which is enough to reject the container later.
             ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
                 self.in_dangerous = true;
                 let numbers = segment.un_numbers(&mut self.notes);
@@ -157,7 +158,7 @@ impl Equipment {
         }
     }
 
-    /// Adds what a second listing of the container says. Full prevails over empty, and the greater mass over the lesser.
+    /// Merges a duplicate listing of the container. Full overrides empty, and the larger mass wins.
     pub(super) fn absorb(&mut self, mut again: Self, budget: &mut Budget) -> Result<(), ReadError> {
         self.repeated = true;
         self.full |= again.full;
@@ -184,8 +185,8 @@ impl Equipment {
         self.notes.share(&again.notes.take_shared(), budget)
     }
 
-    /// By code lists 6311 and 6313. The directory's gross weight, `G`, excludes the container, and manifests use it so; in the
-    /// messages of terminals it includes it.
+    /// Parses an MEA mass using code lists 6311 and 6313. Gross weight (`G`) excludes the container in the standard and
+    /// in manifests, but includes it in terminal messages.
     fn take_mass(&mut self, mea: &Segment<'_>, message_type: MessageType) {
         let mass = match (mea.qualifier(), mea.get(1, 0)) {
             ("VGM", _) | (_, "VGM") => &mut self.verified_g,
@@ -209,7 +210,7 @@ impl Equipment {
         mea.keep(mass, mea.grams(&mut self.notes));
     }
 
-    /// Its number, or why it yields no item.
+    /// Returns the container number, or the reason to skip this equipment.
     pub(super) fn id(&self) -> Result<EquipmentId, SkipReason> {
         let id = EquipmentId::new(&self.written);
         let numbered_as_container = id
@@ -243,7 +244,7 @@ impl Equipment {
         }
     }
 
-    /// Whether its own segments say anything about the cargo in words.
+    /// Returns whether this group's free text describes any cargo.
     pub(super) fn describes_cargo(&self) -> bool {
         let is_cargo = |word: &str| !EMPTY_WORDS.iter().any(|known| known.eq_ignore_ascii_case(word));
         match self.empty {
@@ -252,7 +253,7 @@ impl Equipment {
         }
     }
 
-    /// Its manifest with these goods and those that only its own segments state; without parties.
+    /// Builds the manifest from `goods` and any goods described only in this group. The caller adds the parties.
     pub(super) fn manifest(
         &mut self,
         document: &Document,
@@ -325,7 +326,7 @@ impl Equipment {
         Ok(manifest)
     }
 
-    /// The stated mass of the cargo, less the tare if the net mass proves that the sender has included it.
+    /// Returns the stated cargo mass, minus the tare if the net mass shows that the sender included it.
     fn checked_cargo(&mut self, manifest: &Manifest) -> Option<u64> {
         let gross = self.cargo_g?;
         let of_goods = manifest.goods.iter().filter_map(|item| item.net_mass_g);
@@ -341,7 +342,8 @@ impl Equipment {
         Some(net)
     }
 
-    /// The weighbridge adds the same tare again, so an assumed one does not distort the comparison.
+    /// Returns the total mass minus the tare. The weighbridge check adds the same tare back, so an estimate does not
+    /// distort the comparison.
     fn without_tare(&mut self, manifest: &Manifest) -> Option<u64> {
         let (total, tare) = (self.verified_g.or(self.with_tare_g)?, tare::estimate(manifest).mass_g);
         if total <= tare {

@@ -1,4 +1,4 @@
-//! What a field can hold: an identifier, a vessel, personal data, or the name of a code list.
+//! Classifies segment components as identifiers, vessels, personal data or code list names.
 
 use portcullis_documents::unread::is_phrase;
 
@@ -7,18 +7,19 @@ use super::parties::describes_goods;
 use super::segment::{Segment, Use, is_date, millionths};
 use crate::interchange::MessageType;
 
-/// Segments about a party.
+/// Tags of the segments that describe a party.
 const OF_PARTY: [&str; 8] = ["NAD", "CTA", "COM", "FII", "PNA", "ADR", "NAT", "EMP"];
-/// References (code list 1153) of a party wherever they stand: tax, registration, account and passport numbers, and plates.
+/// Reference qualifiers (code list 1153) that always belong to a party: tax, registration, account and passport
+/// numbers, and licence plates.
 const PARTY_REFERENCES: [&str; 9] = ["VA", "FC", "AHP", "GN", "XA", "ADE", "AIG", "ARJ", "ABZ"];
-/// References of the cargo, its voyage or its document, even after a party.
+/// Reference qualifiers that belong to the cargo, voyage or document, even inside a party group.
 const CARGO_REFERENCES: [&str; 10] = ["BM", "BH", "MB", "BN", "AAQ", "EQ", "HS", "VM", "VON", "ACW"];
-/// A control reference of up to so many digits is a counter. Bills of lading have nine or more.
+/// A control reference with at most this many digits is a counter. Bills of lading have nine or more.
 const COUNTER_DIGITS: usize = 8;
-/// The code of SMDG in list 3055.
+/// SMDG's agency code in code list 3055.
 const SMDG: &str = "306";
 
-/// Follows the segments of a message to tell which may be about a person.
+/// Tracks party groups within a message, to determine which segments may contain personal data.
 #[derive(Debug, Default)]
 pub(super) struct PersonalSegments {
     in_party: bool,
@@ -42,7 +43,8 @@ impl PersonalSegments {
     }
 }
 
-/// By the mode (UN Recommendation 19), or else the stage. Stage 1 is inland transport.
+/// Returns whether a TDT segment describes water transport, based on its mode (UN Recommendation 19) or, failing that,
+/// its stage. Stage 1 is inland transport.
 fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
     match (tdt.peek(2, 0).bytes().next(), tdt.peek(0, 0)) {
         (Some(b'2' | b'3'), _) => false,
@@ -59,9 +61,9 @@ fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
     }
 }
 
-/// The numbers, call signs and names of vessels in a segment. They count as read.
+/// Yields the vessel numbers, call signs and names in a segment, and marks them as used.
 pub(super) fn vessels<'a>(segment: &'a Segment<'_>) -> impl Iterator<Item = &'a str> {
-    // Places, each with the length from which it is no mere code. BAPLIE 1.5 has the vessel in the fourth element.
+    // (element, component, minimum length); shorter values are codes. BAPLIE 1.5 has the vessel in the fourth element.
     let places: &[(usize, usize, usize)] = match (segment.tag(), segment.peek(0, 0)) {
         _ if segment.personal => &[],
         ("TDT", _) if segment.peek(7, 3).is_empty() => &[(7, 0, 1), (7, 2, 4), (7, 4, 4), (3, 0, 4), (3, 3, 1)],
@@ -75,7 +77,8 @@ pub(super) fn vessels<'a>(segment: &'a Segment<'_>) -> impl Iterator<Item = &'a 
         .map(|(element, component, _)| segment.text(*element, *component, usize::MAX))
 }
 
-/// Whether a component may hold an identifier: it has a digit, and is not the valid date, number or code that belongs there.
+/// Returns whether a component may hold an identifier: it has a digit, and is not the date, number or code expected at
+/// that position.
 pub(super) fn may_identify(segment: &Segment<'_>, place: (usize, usize), text: &str, how: Use) -> bool {
     if text.len() < 6 || !text.bytes().any(|byte| byte.is_ascii_digit()) {
         return false;
@@ -103,7 +106,7 @@ pub(super) fn may_identify(segment: &Segment<'_>, place: (usize, usize), text: &
         ("CNI" | "GID", _, (0, 0)) => digits(6),
         // Passwords must not be copied anywhere.
         ("UNB", _, (5, 0)) | ("UNG", _, (7, 0)) => true,
-        // It was taken as the number of a container.
+        // Already used as a container number.
         ("EQD", _, (1, 0)) | ("SGP", _, (0, 0)) | ("RFF", "AAQ" | "EQ", (0, 1)) => how == Use::Text,
         ("FTX", "TRA", (3, 0)) => names_container(segment),
         _ => false,
@@ -111,12 +114,12 @@ pub(super) fn may_identify(segment: &Segment<'_>, place: (usize, usize), text: &
     !is_expected
 }
 
-/// Whether the code in an element is from one of SMDG's lists.
+/// Returns whether an element's code is from an SMDG code list.
 pub(super) fn is_smdg_code(segment: &Segment<'_>, element: usize) -> bool {
     segment.peek(element, 2) == SMDG || matches!(segment.peek(element, 1), "LINES" | "TERMINALS")
 }
 
-/// Whether a component names a code list (data element 1131), which stands between a code and its agency, or is a code of SMDG.
+/// Returns whether a component is an SMDG code or a code list name (data element 1131, between a code and its agency).
 pub(super) fn is_code_word(segment: &Segment<'_>, (element, component): (usize, usize), text: &str) -> bool {
     let holds_lines = matches!((segment.tag(), element), ("FTX", 3) | ("NAD", 2..) | ("PCI" | "CTA", 1));
     let has_agency = || {

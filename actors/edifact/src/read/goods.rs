@@ -1,4 +1,4 @@
-//! A goods item of a manifest: GID and the segments that belong to it.
+//! Parses a manifest's goods item: a GID segment and the segments that belong to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,16 +37,16 @@ pub(super) struct Goods {
     pub(super) placements: Vec<Placement>,
     in_dangerous: bool,
     dgs_count: usize,
-    /// For each of its containers, the number of DGS before its first SGP.
+    /// Maps each container index to the number of DGS segments seen before its first SGP.
     placed_after: BTreeMap<usize, usize>,
-    /// The origin is its own, not that of the consignment.
+    /// The origin stated for this item, as opposed to inherited from the consignment.
     own_origin: Option<Text>,
     /// Marks, remarks and contacts.
     pub(super) remarks: Vec<Party>,
     pub(super) notes: Notes,
 }
 
-/// Adds a text to a description.
+/// Appends `text` to `description`, adding a finding if the result is truncated.
 pub(super) fn describe(description: &mut Text, text: &str, notes: &mut Notes) {
     if description.as_str() != text {
         let all = format!("{description} {text}");
@@ -68,7 +68,7 @@ impl Goods {
         }
     }
 
-    /// DGS has an SGP and MEA group of its own. Where that repeats a container, it adds no goods.
+    /// Records a placement. A DGS group has its own SGP and MEA segments, so a container repeated there adds no goods.
     pub(super) fn place(&mut self, placement: Placement) {
         if *self.placed_after.entry(placement.equipment).or_insert(self.dgs_count) < self.dgs_count {
             self.in_dangerous = true;
@@ -78,7 +78,7 @@ impl Goods {
         self.placements.push(placement);
     }
 
-    /// Reports a container that is named twice with more than the item's mass.
+    /// Adds a finding if a container is listed twice and the placed masses exceed the item's mass.
     pub(super) fn check_placements(&mut self) {
         let masses = self.placements.iter().filter_map(|one| one.gross_mass_g);
         let placed = masses.fold(0, u64::saturating_add);
@@ -148,7 +148,8 @@ impl Goods {
         }
     }
 
-    /// Takes one code or several. Spaces separate whole subheadings, and otherwise group the digits of one code.
+    /// Adds one or more commodity codes. Spaces separate codes if every part is at least a full subheading; otherwise
+    /// they only group digits.
     fn classify(&mut self, written: &str) {
         for part in written.split([',', ';', '/', '*']).map(str::trim) {
             if part.split_whitespace().map(str::len).min() >= Some(SUBHEADING_DIGITS) {
@@ -174,7 +175,7 @@ impl Goods {
         }
     }
 
-    /// A mass after SGP is that of the goods in that container.
+    /// Parses an MEA mass. After an SGP, the mass applies only to the goods in that container.
     fn take_mass(&mut self, mea: &Segment<'_>) {
         let (gross, net) = match self.placements.last_mut() {
             Some(placement) => (&mut placement.gross_mass_g, &mut placement.net_mass_g),
@@ -188,7 +189,8 @@ impl Goods {
         mea.keep(mass, mea.grams(&mut self.notes));
     }
 
-    /// An item has one UN number, commodity code and origin, so each further one is an item. Quantities count with the first.
+    /// Creates an extra item for each additional UN number, commodity code and origin, since a `GoodsItem` holds one of
+    /// each. All quantities stay with `first`.
     pub(super) fn further(&self, first: &GoodsItem) -> Vec<GoodsItem> {
         let copy = || GoodsItem {
             gross_mass_g: first.gross_mass_g.map(|_| 0),
@@ -209,11 +211,12 @@ impl Goods {
             origin: origin.clone(),
             ..copy()
         });
-        // With the first, that is enough to refuse the container.
+        // Together with `first`, this many items exceed the limit, so the container is still rejected.
         dangerous.chain(codes).chain(origins).take(GOODS_ITEMS_MAX).collect()
     }
 
-    /// The item as it is in one of `among` containers. What several share belongs to none, and no weighing is compared with it.
+    /// Returns the item's portion for one of `container_count` containers. Quantities shared by several containers are
+    /// omitted, so that they are not compared with one container's weight.
     pub(super) fn share(&self, mut placement: Placement, among: usize) -> GoodsItem {
         let whole = (among == 1).then_some(&self.item);
         // After DGS, the quantities may be those of the dangerous part only.

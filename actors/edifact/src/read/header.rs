@@ -1,4 +1,4 @@
-//! The head of a message: what it is, and which document it acts on.
+//! Parses a message header: the message type, its function and the document that it acts on.
 
 use portcullis_domain::document::MANIFEST_FORMAT;
 use portcullis_domain::finding::FindingCode;
@@ -14,7 +14,7 @@ use super::segment::{Segment, cut};
 use crate::error::ReadError;
 use crate::interchange::{DateTime, Envelope, FORWARDING_TYPES, Function, Message, MessageType, SkipReason, Skipped};
 
-/// A message that is being read.
+/// The message being built, and the state parsed from its header.
 pub(super) struct Header<'a> {
     pub(super) message: Message,
     /// The position of BGM and its document name code.
@@ -27,15 +27,15 @@ pub(super) struct Header<'a> {
     /// The vessel and voyage of the main transport.
     vessel: Option<VesselCall>,
     arrival: Arrival,
-    /// Those of a stage that stands in for a missing main transport.
+    /// The vessel and voyage of another transport stage, used if there is no main transport.
     other_stage: Option<VesselCall>,
     pub(super) sites: Sites,
-    /// The time of all its moves.
+    /// The default time for all moves in the message.
     pub(super) moved: Option<DateTime>,
     test: bool,
-    /// The first reason why it cannot be understood.
+    /// The first error that makes the message unusable.
     pub(super) refusal: Option<ReadError>,
-    /// The code of FTX+OSI, by which early COARRI guides tell discharge (`D`) from loading (`L`).
+    /// The FTX+OSI code, which distinguishes discharge (`D`) from loading (`L`) in early COARRI guides.
     pub(super) service: String,
     pub(super) notes: Notes,
 }
@@ -102,7 +102,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// The error for a message whose BGM does not say what to do with it.
+    /// Builds the error for a message whose intent is unclear, located at its BGM segment.
     pub(super) fn ambiguous(&self, why: String) -> ReadError {
         let segment = self
             .document_name
@@ -115,7 +115,7 @@ impl<'a> Header<'a> {
         self.refusal.get_or_insert(error);
     }
 
-    /// Takes a segment that precedes the first container or consignment.
+    /// Processes a segment that precedes the first container or consignment.
     pub(super) fn take(&mut self, segment: &Segment<'_>) {
         let message_type = self.message.message_type;
         self.arrival.take(segment, message_type, self.ports, &mut self.notes);
@@ -129,7 +129,7 @@ impl<'a> Header<'a> {
                 }
                 self.test |= marks_test(segment);
                 self.message.function = match self.function(segment.get(2, 0)) {
-                    // A partial stowage plan says nothing about the containers that it leaves out.
+                    // A partial stowage plan must not cancel the containers that it omits.
                     Function::Replace if name == "659" => Function::Change,
                     function => function,
                 };
@@ -178,7 +178,8 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// Whether its containers come with the vessel. Those of a loading order must be screened before it arrives.
+    /// Returns whether the containers arrive on the vessel. Containers in a loading order must be screened before the
+    /// vessel arrives.
     fn announces_arrival(&self) -> bool {
         match self.message.message_type {
             MessageType::Cuscar | MessageType::Baplie => true,
@@ -187,12 +188,13 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// When the vessel arrives at this port, if the message's containers come with it.
+    /// Returns the vessel's arrival time at this port, if the containers arrive on that vessel.
     pub(super) fn arrival(&self) -> Option<DateTime> {
         self.arrival.time().filter(|_| self.announces_arrival())
     }
 
-    /// Whether the document name code (list 1001) says that the vessel takes the containers away or brings them.
+    /// Returns whether the document name code (list 1001) indicates outbound cargo, or `None` if it implies no
+    /// direction.
     pub(super) fn is_outbound(&self) -> Option<bool> {
         match (self.message.message_type, self.document_name.as_ref()?.1.as_str()) {
             (MessageType::Coprar, "45" | "121") | (MessageType::Cuscar, "833") => Some(true),
@@ -201,7 +203,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// The call of the main transport at this port. A time without an offset is read as UTC.
+    /// Returns the main transport's call at this port. Times without an offset are treated as UTC.
     pub(super) fn call(&self, leaves: bool) -> Option<VesselCall> {
         let (arrival, departure) = self.arrival.stay(self.message.message_type, leaves);
         let utc = |at: DateTime| Timestamp(at.utc_ms().unwrap_or(at.local_ms));
@@ -212,7 +214,7 @@ impl<'a> Header<'a> {
         })
     }
 
-    /// By code list 1225.
+    /// Parses a message function (code list 1225). An unknown code rejects the message.
     fn function(&mut self, code: &str) -> Function {
         match code.trim_start_matches('0') {
             // Original, duplicate, final transmission, copy, retransmission.
@@ -237,7 +239,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// Compares a control total with what the message has.
+    /// Adds a finding if a CNT control total differs from the actual count.
     pub(super) fn check_count(&mut self, what: &str, stated: Option<usize>, count: usize) {
         if let Some(stated) = stated.filter(|stated| *stated != count) {
             let detail = format!("CNT states {stated} {what}, the message has {count}");
@@ -245,7 +247,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// Whether its containers are retracted.
+    /// Returns whether the message deletes or cancels its containers.
     pub(super) fn retracts(&self) -> bool {
         matches!(self.message.function, Function::Delete | Function::Cancel)
     }
@@ -259,7 +261,7 @@ impl<'a> Header<'a> {
         }
     }
 
-    /// The message without any effect.
+    /// Returns the message with every container skipped for `reason`, so that it has no effect.
     fn void(mut self, reason: &SkipReason) -> Message {
         let message = &mut self.message;
         message.skipped.iter_mut().for_each(|one| one.reason = reason.clone());
@@ -309,12 +311,12 @@ impl<'a> Header<'a> {
     }
 }
 
-/// Whether BGM has the message function of a test.
+/// Returns whether a BGM segment marks the message as a test.
 pub(super) fn marks_test(bgm: &Segment<'_>) -> bool {
     bgm.get(2, 0).trim_start_matches('0') == "53"
 }
 
-/// The vessel and voyage of TDT, which has the vessel's id in this element.
+/// Parses the vessel and voyage in a TDT segment. `id_element` is the index of the element with the vessel id.
 fn call_of(tdt: &Segment<'_>, id_element: usize) -> VesselCall {
     let text = |element, component| match tdt.text(element, component, 70) {
         long if long.len() > NAME_MAX => cut(long, NAME_MAX / 4).into(),

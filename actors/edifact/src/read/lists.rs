@@ -1,4 +1,4 @@
-//! COPRAR, BAPLIE, CODECO and COARRI: lists of equipment.
+//! Parses the messages that list equipment: COPRAR, BAPLIE, CODECO and COARRI.
 
 use std::collections::HashMap;
 
@@ -24,26 +24,27 @@ use crate::error::ReadError;
 use crate::interchange::{Action, GateMove, Item, MessageType, SkipReason};
 use crate::limits::{Budget, ENTRY_BYTES};
 
-/// Roles (code list 3035) that plans and reports name on every voyage: carrier and its agent, container operator, slot charterer,
-/// terminal, sender and recipient.
+/// Roles (code list 3035) that appear in the plans and reports of every voyage: carrier and its agent, container
+/// operator, slot charterer, terminal, sender and recipient.
 const ROUTINE: [&str; 10] = ["CA", "CG", "CF", "GF", "SLS", "TR", "WZ", "TB", "MS", "MR"];
 
 #[derive(Default)]
 pub(super) struct List {
     done: Vec<Equipment>,
     current: Option<Equipment>,
-    /// The ports that a stowage cell states before its first EQD, as in BAPLIE 1 and 2. They hold for all equipment in it.
+    /// The ports listed before a stowage cell's first EQD, as in BAPLIE 1 and 2. They apply to all equipment in the
+    /// cell.
     cell: Route,
     /// The number of containers according to CNT.
     stated: Option<usize>,
-    /// What precedes the first container and concerns all.
+    /// Parties listed before the first container, which apply to all containers.
     parties: Vec<Party>,
     identity_check: IdentityCheck,
     /// The goods items that precede the first container.
     goods: Vec<Goods>,
 }
 
-/// A description, and the containers that its SGP name. Without any it concerns all.
+/// A goods description and the containers listed in its SGP segments. If there are none, it applies to all containers.
 #[derive(Default)]
 struct Goods {
     description: Text,
@@ -51,7 +52,8 @@ struct Goods {
     references: References,
 }
 
-/// Takes the parties of a segment, and at a gate-out the collector. Returns whether nothing else is in the segment.
+/// Extracts a segment's parties, including the collector for a gate-out. Returns true if the segment needs no further
+/// processing.
 fn take_party(
     segment: &Segment<'_>,
     mut parties: Parties<'_>,
@@ -62,7 +64,7 @@ fn take_party(
         ("NAD", "GA", Some(_)) => parties.nad(segment, PartyRole::Haulier),
         ("NAD", "DR", Some(_)) => parties.nad(segment, PartyRole::Driver),
         ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE.contains(&role) => parties.set_aside(segment),
-        // SMDG lists lines and terminals only.
+        // SMDG codes identify only shipping lines and terminals.
         ("NAD", role, _) if role_of(role) == PartyRole::Other && is_smdg_code(segment, 1) => parties.set_aside(segment),
         ("NAD", role, _) => parties.nad(segment, role_of(role)),
         ("CTA", ..) if in_header => parties.set_aside(segment),
@@ -154,7 +156,7 @@ impl List {
             }
             let of_goods = matches!(segment.tag(), "GID" | "FTX" | "SGP" | "PIA" | "MEA" | "DGS");
             match self.goods.last_mut().filter(|_| of_goods) {
-                // Its references concern only the containers of the goods item.
+                // The segment's references apply only to this goods item's containers.
                 Some(goods) => {
                     std::mem::swap(&mut goods.references, &mut header.notes.references);
                     header.notes.account(segment);
@@ -202,7 +204,8 @@ impl List {
         }
     }
 
-    /// Gives the descriptions of the header to their containers; to all, if they name none of the message.
+    /// Copies each header-level goods description to its containers, or to all containers if it matches none in the
+    /// message.
     fn place_goods(&mut self, budget: &mut Budget) -> Result<(), ReadError> {
         if self.goods.is_empty() {
             return Ok(());
@@ -234,7 +237,7 @@ impl List {
         Ok(())
     }
 
-    /// What to do about a container that is for this port.
+    /// Determines the action for a container handled at this port.
     fn action(
         &self,
         equipment: &mut Equipment,
@@ -274,7 +277,8 @@ impl List {
         })
     }
 
-    /// The containers that are for this port, each once unless it passes the gate again. The others are skipped.
+    /// Returns the containers for this port and records the rest as skipped. Duplicates are merged, except in gate
+    /// reports, where each is a separate move.
     fn containers(
         &mut self,
         report: Option<Report>,

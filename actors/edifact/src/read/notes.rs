@@ -1,6 +1,6 @@
-//! Findings, one for each kind of deviation however often it occurs.
+//! Collects the findings, references and screening-only text of a segment group. Repeated findings are merged.
 //!
-//! They go into the decision log, so they never quote names or free text.
+//! Findings go into the decision log, so they never quote names or free text.
 
 use std::collections::BTreeSet;
 
@@ -16,21 +16,21 @@ use crate::error::ReadError;
 use crate::interchange::Aside;
 use crate::limits::{Budget, ENTRY_BYTES};
 
-/// The most kinds of findings. The first about unread text is kept beyond that.
+/// Maximum number of distinct findings. The first unread-text finding is exempt.
 const KINDS_MAX: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Notes {
     kinds: Vec<(Finding, usize)>,
-    /// By position and field.
+    /// Unused content, keyed by segment position and field.
     unread: Account<(usize, String)>,
     asides: BTreeSet<Aside>,
     pub(super) references: References,
-    /// The references in the parties and asides that the current segment gave.
+    /// References in the current segment that a party or screening text already covers.
     kept: References,
 }
 
-/// The finished notes of a group of segments, for each container in it.
+/// A segment group's finished notes, ready to be copied to each of its containers.
 pub(super) struct Shared {
     pub(super) asides: Vec<Aside>,
     pub(super) findings: Vec<Finding>,
@@ -42,7 +42,7 @@ impl Notes {
         self.push(Finding::new(code, field, detail));
     }
 
-    /// Keeps the detail of the first finding with this code and field, and counts the others.
+    /// Adds a finding. Later findings with the same code and field only increment a count.
     pub(super) fn push(&mut self, finding: Finding) {
         let of_code = |known: &Finding| known.code == finding.code;
         let same = self
@@ -62,7 +62,7 @@ impl Notes {
         findings.into_iter().for_each(|finding| self.push(finding));
     }
 
-    /// Keeps a text for screening only.
+    /// Records a text for watch-list screening without adding it to the manifest.
     pub(super) fn set_aside(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
         let (value, whole) = unread::party_value(party);
         self.extend((!whole).then(|| unread::cut_off(field)));
@@ -70,12 +70,13 @@ impl Notes {
         self.add_aside(Aside { role, value });
     }
 
-    /// Notes that a value of the current segment is screened as a party or aside.
+    /// Records that a value in the current segment is already covered by a party or screening text.
     pub(super) fn mark_kept(&mut self, value: &str) {
         self.kept.add(value, 0);
     }
 
-    /// Keeps whatever may identify something: as a reference, or as an aside if it may be personal.
+    /// Collects a segment's potential identifiers as references, or as screening-only text if they may be personal
+    /// data.
     pub(super) fn collect(&mut self, segment: &Segment<'_>) {
         let tag = segment.tag();
         fields::vessels(segment).for_each(|vessel| self.references.add_vessel(vessel));
@@ -85,20 +86,21 @@ impl Notes {
                 name,
                 ..PartyDetails::default()
             };
-            // Nothing else keeps a handling label, or a remark as short as "PH3".
+            // Handling labels and short remarks such as "PH3" (phosphine) would otherwise be lost.
             let is_label = tag == "HAN" || (tag == "FTX" && element == 3 && !unread::is_prose(name));
             if is_label && !gas_hazards_in(name).is_empty() {
                 self.set_aside(None, party, tag);
             }
             if fields::may_identify(segment, place, name, how) {
-                // The name of a carrier is a party's.
+                // A carrier's name is party data, so it must not become a reference.
                 if !segment.personal && (tag, place) != ("TDT", (4, 3)) {
                     self.references.add(name, segment.position);
                 } else if !self.kept.covers(name) {
                     self.set_aside(Some(PartyRole::Other), party, tag);
                 }
             } else if how != Use::Text && tag != "LOC" {
-                // Words that get no finding: a vehicle's name, a placeholder for a date, and what passes for the name of a code list.
+                // Screen the words that produce no finding: vehicle names, date placeholders and apparent code list
+                // names.
                 let is_unreported = matches!((tag, place), ("TDT", (7, 0 | 3)) | ("DTM", _))
                     || (fields::is_code_word(segment, place, name) && !fields::is_smdg_code(segment, element));
                 if is_unreported && unread::is_prose(name) {
@@ -113,7 +115,7 @@ impl Notes {
         self.kept = References::default();
     }
 
-    /// Takes over the findings and asides of a group.
+    /// Copies a group's findings and screening texts.
     pub(super) fn share_texts(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
         for aside in &shared.asides {
             budget.manifest_bytes.add(ENTRY_BYTES + aside.value.len())?;
@@ -123,13 +125,13 @@ impl Notes {
         budget.manifest_bytes.add(shared.findings.len() * ENTRY_BYTES)
     }
 
-    /// Takes over the references of a group.
+    /// Copies a group's references.
     pub(super) fn share_references(&mut self, references: &References, budget: &mut Budget) -> Result<(), ReadError> {
         self.references.extend(references);
         budget.manifest_bytes.add(references.bytes())
     }
 
-    /// Takes over all notes of a group.
+    /// Copies all of a group's notes.
     pub(super) fn share(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
         self.share_references(&shared.references, budget)?;
         self.share_texts(shared, budget)
@@ -157,11 +159,11 @@ impl Notes {
         }
     }
 
-    /// Registers what the readers have left of a segment. Every segment of a message ends here.
+    /// Records the parts of a segment that the parsers did not use. Must be called last for every segment of a message.
     pub(super) fn account(&mut self, segment: &Segment<'_>) {
         self.collect(segment);
         let relevance = unused::relevance(segment);
-        // Its finding stops nothing, so words in it have to be screened.
+        // An unused-value finding does not block release, so any phrases still have to be screened.
         if relevance == Relevance::Value && segment.tag() != "LOC" {
             for (_, _, name, how) in segment.components() {
                 if how != Use::Text && unread::is_phrase(name) {

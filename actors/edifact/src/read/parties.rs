@@ -1,4 +1,4 @@
-//! Parties: NAD, and the other places where a name can stand.
+//! Extracts parties from NAD and the other segments that can contain a name.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::error::ReadError;
 use crate::interchange::Aside;
 use crate::limits::{Budget, ENTRY_BYTES};
 
-/// The lengths of a full line of a name (data elements 3036 and 3124), in earlier and later directories.
+/// Maximum length of a name line (data elements 3036 and 3124) in earlier and later EDIFACT directories.
 const NAME_LINES: [usize; 2] = [35, 70];
 /// Subjects of FTX (code list 4451) that describe goods.
 const GOODS_TEXTS: [&str; 4] = ["AAA", "AAC", "AAD", "PRD"];
@@ -22,14 +22,14 @@ const INSTRUCTIONS: [&str; 3] = ["HAN", "CLR", "LOI"];
 
 pub(super) type Salt<'a> = &'a mut dyn FnMut() -> [u8; 16];
 
-/// Takes the parties of one segment.
+/// Collects the parties of one segment into `list`.
 pub(super) struct Parties<'a> {
     pub(super) list: &'a mut Vec<Party>,
     pub(super) notes: &'a mut Notes,
     pub(super) salt: Salt<'a>,
 }
 
-/// By code list 3035.
+/// Maps a party qualifier (code list 3035) to a role.
 pub(super) fn role_of(qualifier: &str) -> PartyRole {
     match qualifier {
         "IM" => PartyRole::Importer,
@@ -58,7 +58,7 @@ pub(super) fn describes_goods(segment: &Segment<'_>) -> bool {
     segment.tag() == "FTX" && GOODS_TEXTS.contains(&segment.qualifier())
 }
 
-/// The identifier and the names of a NAD or CTA, whether or not they become parties.
+/// Returns the identifier and names in a NAD or CTA segment, whether or not they become parties.
 pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
     let mut names = vec![segment.peek(1, 0).to_owned()];
     match segment.tag() {
@@ -68,7 +68,8 @@ pub(super) fn names(segment: &Segment<'_>) -> Vec<String> {
     names
 }
 
-/// All lines of a name as one. A full line may end inside a word or after one, so then there are two readings.
+/// Joins the lines of a name. A full line may end either mid-word or between words, in which case both variants are
+/// returned.
 fn readings(nad: &Segment<'_>, element: usize) -> Vec<String> {
     // The sixth component of C080 is a format code.
     let lines = || {
@@ -83,7 +84,7 @@ fn readings(nad: &Segment<'_>, element: usize) -> Vec<String> {
     readings
 }
 
-/// Each party once, in the order of roles, and no more than a manifest holds.
+/// Deduplicates parties, sorts them by role and truncates them to the manifest limit.
 pub(super) fn combined<'a>(
     all: impl Iterator<Item = &'a Party>,
     notes: &mut Notes,
@@ -116,7 +117,7 @@ impl Parties<'_> {
         self.list.push(Party { role, identity });
     }
 
-    /// Takes one component as a name.
+    /// Adds one component as a party name.
     pub(super) fn component(&mut self, segment: &Segment<'_>, (element, component): (usize, usize), role: PartyRole) {
         let name = segment.text(element, component, usize::MAX);
         self.push(
@@ -129,9 +130,11 @@ impl Parties<'_> {
         );
     }
 
-    /// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
+    /// Adds the party in a NAD segment. The identifier comes first because it represents the trader. The name is needed
+    /// because most watch lists have only names.
     ///
-    /// C080 is the name. C058 has name and address without saying where one ends, so all of it is screened as a name.
+    /// C080 is the name. C058 holds the name and address with no boundary between them, so all of it is screened as a
+    /// name.
     pub(super) fn nad(&mut self, nad: &Segment<'_>, role: PartyRole) {
         (2..9).for_each(|element| nad.use_lines(element));
         let country = Some(nad.peek(8, 0)).filter(|code| code.len() == 2 && nad.lines(8).count() == 1);
@@ -162,7 +165,8 @@ impl Parties<'_> {
         }
     }
 
-    /// Sets a party aside that is the same on every voyage. Its name is reported and screened; a mere code is neither.
+    /// Handles a party that recurs on every voyage, without adding it to the manifest. Names are reported and screened,
+    /// while bare codes are ignored.
     pub(super) fn set_aside(&mut self, segment: &Segment<'_>) {
         let (elements, role) = match segment.tag() {
             "NAD" => (1..9, role_of(segment.qualifier())),
@@ -207,8 +211,8 @@ impl Parties<'_> {
         elements.for_each(|element| segment.use_lines(element));
     }
 
-    /// Takes a contact, shipping marks or a remark as a party without a role, so that watch lists see it. Returns whether the
-    /// segment is one of these.
+    /// Adds a contact, shipping marks or a remark as an `Other` party, for watch-list matching. Returns whether the
+    /// segment was handled.
     pub(super) fn remark(&mut self, segment: &Segment<'_>) -> bool {
         let text = match segment.tag() {
             "FTX" if describes_goods(segment) => return false,

@@ -1,6 +1,7 @@
-//! Whether cargo is for this port, and when its vessel is here.
+//! Determines whether cargo is for the local port, and when its vessel arrives and departs.
 //!
-//! In doubt cargo is for this port: one container too many is withdrawn, one too few is never screened.
+//! Ambiguous cargo is treated as local: an extra container can be withdrawn, but an omitted container is never
+//! screened.
 
 use portcullis_domain::text::Text;
 
@@ -8,42 +9,43 @@ use super::notes::Notes;
 use super::segment::Segment;
 use crate::interchange::{DateTime, Locode, MessageType};
 
-/// The codes of this port; none if they are not configured.
+/// The local port's codes. Empty if not configured.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Ports<'a>(pub(super) &'a [Locode]);
 
 impl Ports<'_> {
-    /// A terminal's code may follow that of the port.
+    /// Returns whether `place` is the local port. Matches by prefix, because a terminal code may follow the port code.
     pub(super) fn is_here(self, place: &str) -> bool {
         self.0.iter().any(|ours| place.starts_with(ours.as_str()))
     }
 
-    /// The UN/LOCODE of a place; empty if it is none.
+    /// Returns the UN/LOCODE in `place`, or an empty text if there is none.
     pub(super) fn locode(self, place: &str) -> Text {
         let is_code = self.is_here(place) || place.parse::<Locode>().is_ok();
         place.get(..5).filter(|_| is_code).unwrap_or_default().into()
     }
 
-    /// Whether the place is certainly another port. A longer text may be the name of this port or of one of its terminals.
+    /// Returns whether `place` is definitely another port. Text longer than a code may be the name of the local port or
+    /// one of its terminals.
     pub(super) fn is_elsewhere(self, place: &str) -> bool {
         !self.0.is_empty() && !self.is_here(place) && place.len() == 5 && place.parse::<Locode>().is_ok()
     }
 }
 
-/// What the LOC segments of a message, container or consignment say about this port.
+/// How a message, container or consignment relates to the local port, according to its LOC segments.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Itinerary {
-    /// It names this port other than for loading, or a port of discharge that may be this one.
+    /// The local port appears in a role other than loading, or the port of discharge may be local.
     comes_here: bool,
-    /// Whether this is its port of loading, if it states one.
+    /// Whether the port of loading is local, or `None` if not stated.
     loaded_here: Option<bool>,
     discharged_elsewhere: Option<String>,
-    /// This is its port of transhipment.
+    /// The port of transhipment is local.
     transhipped: bool,
 }
 
 impl Itinerary {
-    /// Takes LOC, by code list 3227.
+    /// Processes a LOC segment (qualifiers from code list 3227).
     pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let place = loc.place();
         match loc.qualifier() {
@@ -55,7 +57,7 @@ impl Itinerary {
         }
     }
 
-    /// With what it leaves open taken from the enclosing group.
+    /// Returns a copy with unspecified values inherited from the enclosing group.
     pub(super) fn within(&self, outer: &Self) -> Self {
         let states_discharge = self.comes_here || self.discharged_elsewhere.is_some();
         Self {
@@ -68,7 +70,7 @@ impl Itinerary {
         self.comes_here || self.is_export()
     }
 
-    /// That of a container with these consignments.
+    /// Combines the itineraries of a container's consignments.
     pub(super) fn of_all(all: &[Self]) -> Self {
         Self {
             loaded_here: all.iter().map(|one| one.loaded_here).max().flatten(),
@@ -85,7 +87,7 @@ impl Itinerary {
         self.loaded_here == Some(true)
     }
 
-    /// Its port of discharge, if it is neither loaded nor discharged here.
+    /// Returns the port of discharge if the cargo is neither loaded nor discharged locally.
     pub(super) fn other_port(&self) -> Option<&str> {
         let elsewhere = self.discharged_elsewhere.as_deref();
         elsewhere.filter(|_| !self.names_this_port())
@@ -102,10 +104,10 @@ pub(super) struct Arrival {
     after_departure_port: bool,
     estimated: Option<DateTime>,
     actual: Option<DateTime>,
-    /// The first arrival and departure, whichever port they follow.
+    /// The first arrival and departure times in the message, at any port.
     first_arrival: Stated,
     first_departure: Stated,
-    /// The departure that follows a port of arrival which may be this one.
+    /// The departure time listed after a possibly local port of arrival.
     onward: Stated,
 }
 
@@ -127,7 +129,8 @@ impl Stated {
 }
 
 impl Arrival {
-    /// Takes a segment of the message's header. A time belongs to the port of arrival before it, or else to the first one.
+    /// Processes a header segment. A time belongs to the preceding port of arrival, or to the first port of arrival if
+    /// none precedes it.
     pub(super) fn take(&mut self, segment: &Segment<'_>, kind: MessageType, ports: Ports<'_>, notes: &mut Notes) {
         let may_be_here = self.elsewhere != Some(true);
         match (segment.tag(), segment.qualifier()) {
@@ -147,11 +150,11 @@ impl Arrival {
                 if may_be_here && qualifier == "132" {
                     segment.keep(&mut self.estimated, at);
                 } else if may_be_here && !self.after_departure_port && kind != MessageType::Baplie {
-                    // In a stowage plan it is the arrival at the port that wrote the plan.
+                    // Stowage plans are excluded because their actual arrival refers to the issuing port.
                     segment.keep(&mut self.actual, at);
                 }
             }
-            // A stowage plan states the departure from the port that wrote it.
+            // A stowage plan's departure time refers to the issuing port.
             ("DTM", qualifier @ ("133" | "136" | "186")) if kind != MessageType::Baplie => {
                 let at = segment.date_time(notes);
                 self.first_departure.take(qualifier != "133", at);
@@ -167,7 +170,8 @@ impl Arrival {
         self.actual.or(self.estimated)
     }
 
-    /// Arrival and departure at this port. Orders and reports are about one port; a manifest has a port at each end.
+    /// Returns the arrival and departure times at the local port. Orders and reports cover one port, whereas a manifest
+    /// covers both ends of the voyage.
     pub(super) fn stay(&self, kind: MessageType, leaves: bool) -> (Option<DateTime>, Option<DateTime>) {
         let (arrival, departure) = match (kind, leaves) {
             (MessageType::Cuscar, true) => (None, self.first_departure.time()),
@@ -175,7 +179,7 @@ impl Arrival {
             (_, true) => (self.first_arrival.time(), self.first_departure.time()),
             (_, false) => (self.time(), self.first_departure.time()),
         };
-        // Of two times in the wrong order, one is that of the port at the other end.
+        // If the departure precedes the arrival, one of the times belongs to the other end of the voyage.
         match arrival
             .zip(departure)
             .is_some_and(|(arrival, departure)| departure.local_ms < arrival.local_ms)

@@ -1,4 +1,4 @@
-//! The references and vessels of a group of segments, whatever the readers made of them.
+//! Collects all references and vessels in a segment group, whether or not a parser used them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,17 @@ use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{BILLS_MAX, NAME_MAX, REFERENCES_MAX, references_in, search_key};
 use portcullis_domain::text::Text;
 
-/// The most numbers and names of vessels of one container.
+/// Maximum number of vessel ids and names per container.
 const VESSELS_MAX: usize = 32;
-/// Bills are collected too, and taken out at the end.
+/// Limit during collection. Allows for bill numbers, which are removed at the end.
 const COLLECTED_MAX: usize = REFERENCES_MAX + BILLS_MAX;
 
 #[derive(Debug, Default, Clone)]
 pub(super) struct References {
-    /// With the position of the first segment that has each.
+    /// Maps each reference to the position of the first segment that contains it.
     keys: BTreeMap<Text, usize>,
     vessels: BTreeSet<Text>,
-    /// Some did not fit.
+    /// Whether any value was dropped because of a limit.
     incomplete: bool,
 }
 
@@ -30,7 +30,7 @@ impl References {
         }
     }
 
-    /// Adds the references in a value of the segment at this position.
+    /// Adds the references in `value`, which comes from the segment at `position`.
     pub(super) fn add(&mut self, value: &str, position: usize) {
         references_in(value)
             .into_iter()
@@ -54,7 +54,7 @@ impl References {
         self.incomplete |= other.incomplete;
     }
 
-    /// Without the references from this position on.
+    /// Returns a copy without the references first seen at or after `position`.
     pub(super) fn before(&self, position: usize) -> Self {
         let mut earlier = self.clone();
         earlier.keys.retain(|_, first| *first < position);
@@ -65,12 +65,13 @@ impl References {
         references_in(value).iter().all(|key| self.keys.contains_key(key))
     }
 
-    /// What a copy takes of the budget. Copies share long texts.
+    /// Returns the bytes charged to the budget for a copy. Long texts are shared between copies and not counted.
     pub(super) fn bytes(&self) -> usize {
         (self.keys.len() + self.vessels.len()) * size_of::<(Text, usize)>()
     }
 
-    /// Puts them into the manifest of a container, without those that it has anyway. Returns the finding if some are lost.
+    /// Writes the references and vessels to `manifest`, omitting its container number, seals and bills. Returns a
+    /// finding if a limit was exceeded.
     pub(super) fn store(mut self, container: &str, manifest: &mut Manifest) -> Option<Finding> {
         for stored in manifest.seals.iter().map(Text::as_str).chain([container]) {
             self.keys.remove(search_key(stored).as_str());

@@ -1,4 +1,4 @@
-//! CODECO and COARRI: which move they report, and whether it took place at this port.
+//! Determines which move a CODECO or COARRI reports, and whether it took place at this port.
 
 use super::equipment::Equipment;
 use super::header::Header;
@@ -7,7 +7,7 @@ use super::segment::Segment;
 use crate::error::ReadError;
 use crate::interchange::{MessageType, SkipReason};
 
-/// What a CODECO or COARRI reports.
+/// The kind of event in a CODECO or COARRI.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Report {
     GateIn,
@@ -17,7 +17,8 @@ pub(super) enum Report {
     StatusChange,
 }
 
-/// Where the LOC segments of one kind put a move. In doubt that is here, so the later variant prevails.
+/// A move's location according to one kind of LOC segment. Later variants take precedence, so conflicts resolve to
+/// `Here`.
 #[derive(Debug, Default, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Site {
     #[default]
@@ -26,7 +27,7 @@ enum Site {
     Here,
 }
 
-/// The places of a message or container that may be that of its move.
+/// The candidate locations of a move, for a message or a container.
 #[derive(Debug, Default)]
 pub(super) struct Sites {
     activity: Site,
@@ -35,7 +36,7 @@ pub(super) struct Sites {
 }
 
 impl Sites {
-    /// Takes LOC, by code list 3227.
+    /// Processes a LOC segment (qualifiers from code list 3227).
     pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let known = match loc.qualifier() {
             "165" | "175" => &mut self.activity,
@@ -58,7 +59,7 @@ impl Sites {
 }
 
 impl Report {
-    /// By the document name code (list 1001), and the codes that SMDG's guides use in its place.
+    /// Looks up the document name code (list 1001), including the alternative codes in SMDG's guides.
     pub(super) fn named(header: &Header<'_>) -> Option<Self> {
         match (header.message.message_type, header.document_name.as_ref()?.1.as_str()) {
             (MessageType::Codeco, "34" | "109") => Some(Self::GateIn),
@@ -70,7 +71,7 @@ impl Report {
         }
     }
 
-    /// None for a message that is no report, or retracts a move.
+    /// Determines and validates the kind of report. Returns `None` if the message is not a report or retracts a move.
     pub(super) fn of(header: &Header<'_>) -> Result<Option<Self>, ReadError> {
         let code = header.document_name.as_ref().map_or("", |(_, code)| code);
         let why = match (
@@ -93,7 +94,7 @@ impl Report {
         Err(header.ambiguous(why))
     }
 
-    /// Whether a container made this move here. The most specific place decides.
+    /// Checks that the container made this move at this port. The most specific location takes precedence.
     pub(super) fn moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
         let is_bound_here = self == Self::Loading && header.ports.is_here(equipment.route.discharge());
         let of_vessel = match self {
@@ -101,7 +102,7 @@ impl Report {
             Self::Discharge => Some(&header.sites.discharge),
             Self::Loading => Some(&header.sites.loading),
         };
-        // The port of loading of a transhipment may be its first one.
+        // A transhipment may state its original port of loading, so use this only for cargo bound for this port.
         let own = is_bound_here.then_some(&equipment.sites.loading);
         let mut sites = [&equipment.sites.activity, &header.sites.activity]
             .into_iter()
@@ -110,7 +111,7 @@ impl Report {
         if let Some(Site::Elsewhere(port)) = sites.find(|site| **site != Site::Unstated) {
             return Err(SkipReason::Elsewhere(port.clone()));
         }
-        // By the equipment status (list 8249): remain on board, shifter, reloader; shortlanded.
+        // Equipment status (code list 8249): 4 remain on board, 5 shifter, 14 reloader, 7 shortlanded.
         match equipment.status.as_str() {
             _ if is_bound_here => {
                 let why =

@@ -1,4 +1,4 @@
-//! A container's way through the port: its ports, bills of lading, direction and vessel call.
+//! Builds a container's routing: its ports, bills of lading, direction and vessel call.
 
 use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
@@ -12,13 +12,13 @@ use super::reports::Report;
 use super::segment::{Segment, cut};
 use crate::interchange::{Locode, MessageType};
 
-/// A number that may be something else counts as a bill of lading from this length on.
+/// Minimum length at which an ambiguous number is treated as a bill of lading.
 pub(super) const BILL_MIN: usize = 6;
 
-/// Where goods come from and go to, as a message, container or consignment states it.
+/// The ports and country of dispatch of a message, container or consignment.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Route {
-    /// The country of dispatch, and how directly its source states that.
+    /// The country of dispatch, with a priority that is higher for more direct sources.
     dispatch: Option<(u8, Text)>,
     loading: Port,
     discharge: Port,
@@ -27,12 +27,12 @@ pub(super) struct Route {
 #[derive(Debug, Default, Clone)]
 struct Port {
     place: String,
-    /// It is not that of an enclosing group.
+    /// Whether the port was stated in this group rather than inherited.
     own: bool,
 }
 
 impl Port {
-    /// Of two ports, this one is kept.
+    /// Sets the port from a LOC segment. If a group states two ports, the local port takes precedence.
     fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let place = loc.place();
         if self.own && self.place != place {
@@ -45,7 +45,7 @@ impl Port {
 }
 
 impl Route {
-    /// Takes LOC, by code list 3227. BAPLIE 1.5 has the ports under 6 and 12.
+    /// Processes a LOC segment (qualifiers from code list 3227). BAPLIE 1.5 uses qualifiers 6 and 12 for the ports.
     pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
         let directness = match loc.qualifier() {
             "11" | "12" => return self.discharge.take(loc, ports),
@@ -65,14 +65,14 @@ impl Route {
         }
     }
 
-    /// The route of a group inside this one, before its own segments.
+    /// Returns the initial route for a nested group, with both ports marked as inherited.
     pub(super) fn inherited(&self) -> Self {
         let mut route = self.clone();
         (route.loading.own, route.discharge.own) = (false, false);
         route
     }
 
-    /// Adds what only the other one states. Returns whether their ports agree.
+    /// Fills in missing values from `other`. Returns false if the ports conflict.
     pub(super) fn absorb(&mut self, other: Self) -> bool {
         self.dispatch = self.dispatch.take().max(other.dispatch);
         let mut agree = true;
@@ -98,13 +98,14 @@ impl Route {
     }
 }
 
-/// The country of a country code or a UN/LOCODE.
+/// Extracts the country from a country code or a UN/LOCODE.
 pub(super) fn country_of(place: &str) -> Option<Text> {
     let is_country = place.len() == 2 && place.bytes().all(|letter| letter.is_ascii_uppercase());
     (is_country || place.parse::<Locode>().is_ok()).then(|| cut(place, 2).into())
 }
 
-/// Takes RFF if it names a bill of lading (code list 1153). Beside a master bill, a plain one is a house bill.
+/// Adds the bills of lading in an RFF segment (code list 1153), and ignores other segments. A plain bill (BM) is a
+/// house bill if the group also has a master bill.
 pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
     let list = match (rff.tag(), rff.qualifier()) {
         ("RFF", "MB") => &mut bills.master,
@@ -113,7 +114,7 @@ pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
         _ => return,
     };
     let written = rff.peek(0, 1);
-    // Whole numbers between separators are several bills. A slash may also be part of one.
+    // Split only if every part is a complete bill number. Never split at a slash, which may be part of a number.
     let parts = written
         .split([',', ';', '*'])
         .map(|part| unread::bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_MIN));
@@ -149,9 +150,10 @@ impl Bills {
         self.all().any(|bill| bill.number == *number)
     }
 
-    /// Adds the number of CNI. It is a master bill, unless RFF names a master bill and nothing else.
+    /// Adds the CNI document number as a master bill, or as a plain bill if the RFF bills imply that, such as when they
+    /// list only a different master bill.
     pub(super) fn add_document(&mut self, bill: Bill) {
-        // One bill is written with and without the carrier's code.
+        // The same bill may appear with and without the carrier's code.
         let respells = |other: &Bill| {
             let (one, other) = (bill.number.as_str(), other.number.as_str());
             one.ends_with(other) || other.ends_with(one)
@@ -167,7 +169,7 @@ impl Bills {
         }
     }
 
-    /// The bills of the consignment itself: its house bills if it has any.
+    /// Returns the consignment's lowest-level bills: house bills if any, otherwise plain bills, otherwise master bills.
     pub(super) fn own(&self) -> impl Iterator<Item = BillNo> {
         let lowest = [&self.house, &self.plain, &self.master]
             .into_iter()
@@ -175,7 +177,7 @@ impl Bills {
         lowest.into_iter().flatten().map(|bill| bill.number.clone())
     }
 
-    /// Those that also hold for the next bill under the same CNI, which is a house bill or not.
+    /// Returns the bills that the next bill under the same CNI inherits as its masters.
     pub(super) fn masters(&self, of_house: bool) -> Self {
         let plain = if of_house && self.master.is_empty() {
             self.plain.clone()
@@ -201,7 +203,7 @@ impl Bills {
     }
 }
 
-/// The routing of a container. `groups` are its consignments.
+/// Builds a container's routing. `groups` holds the route and bills of each of its consignments.
 pub(super) fn routing(
     equipment: &mut Equipment,
     groups: &[(&Route, &Bills)],
@@ -236,7 +238,7 @@ pub(super) fn routing(
         _ if discharged_here => Some(false),
         (_, MessageType::Baplie) => None,
         _ if loaded_here || equipment.itinerary.is_export() => Some(true),
-        // A manifest that was written at a foreign port of loading calls its cargo export.
+        // A manifest issued at a foreign port of loading describes its cargo as an export, so ignore that.
         (_, MessageType::Cuscar) if ports.is_elsewhere(&loading_port) => None,
         _ => header
             .is_outbound()

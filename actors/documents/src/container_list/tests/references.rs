@@ -1,4 +1,5 @@
-//! Every identifier of a list reaches its container, and no personal one reaches the log.
+//! Tests that every identifier in a list is screened for its container, and that personal identifiers stay out of the
+//! decision log.
 
 use portcullis_domain::routing::REFERENCES_MAX;
 
@@ -42,7 +43,8 @@ fn only_what_has_no_room_is_unread() {
 proptest! {
     #![proptest_config(planted::config())]
 
-    /// Lines 0 and 5 are a title and a footer, 3 is between the containers, and 6 and 7 are on a visible and a hidden further sheet.
+    /// Line 0 is a title, 3 separates the containers and 5 is a footer. Line 6 is on a second sheet and 7 on a hidden
+    /// third sheet.
     #[test]
     fn an_identifier_in_any_cell_is_screened(values in planted::values()) {
         let (blank, header) = ("|".repeat(32), format!("{HEADER}|Booking|Date|Phone|Stowage"));

@@ -1,4 +1,4 @@
-//! Parties, routing, and the account of what was not read.
+//! Tests for parties, routing and the reporting of text that the parser does not use.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::PARTIES_MAX;
@@ -23,7 +23,8 @@ pub(super) fn parties(container: &DeclaredContainer) -> Vec<String> {
     container.manifest.parties.iter().map(text).collect()
 }
 
-/// Whether the declaration is refused, has unread text, or has the text in a value or finding.
+/// Returns false if `injected` is silently dropped: the declaration is accepted, no unread text is reported, and no
+/// value or finding contains it.
 pub(super) fn is_accounted(declaration: &str, planted: &str) -> bool {
     let Ok(read) = read(declaration.as_bytes()) else {
         return true;

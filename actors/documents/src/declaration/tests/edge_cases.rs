@@ -1,4 +1,4 @@
-//! Sample files with edge cases. A test skips if its file is not below `PORTCULLIS_TEST_DATA`.
+//! Tests on sample files with edge cases. A test is skipped if its file is missing from `PORTCULLIS_TEST_DATA`.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;

@@ -1,4 +1,5 @@
-//! Other national profiles, units and repeats; references, corrections and cancellations; files of other types.
+//! Tests for other national profiles, units, repeated elements, references, corrections, cancellations and wrong file
+//! types.
 
 use super::*;
 
@@ -105,7 +106,7 @@ fn repeats_are_used_or_reported() {
         "<DangerousGoods><UNDGID>0012</UNDGID></DangerousGoods><GoodsMeasure>",
     )
     .unwrap();
-    assert_eq!(read.goods[0].item.dangerous_goods, Some(12), "cartridges before petrol");
+    assert_eq!(read.goods[0].item.dangerous_goods, Some(12), "cartridges (class 1) should take precedence over petrol");
     assert_eq!(
         (read.goods[0].further[0].dangerous_goods, codes(&read)),
         (Some(1203), vec![])

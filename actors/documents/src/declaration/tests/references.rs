@@ -1,4 +1,4 @@
-//! Every identifier, commodity code and UN number of a declaration reaches its container.
+//! Tests that every identifier, commodity code and UN number in a declaration is screened for its container.
 
 use super::accounting::{containers, is_unread, parties};
 use super::*;

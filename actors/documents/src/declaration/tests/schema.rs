@@ -1,9 +1,10 @@
-//! The reader against the schema of declarations: every element is used, reported, or listed here as administrative.
+//! Checks the parser against the declaration schema: every element must be used, reported, or listed here as
+//! administrative.
 
 use super::*;
 
-/// Groups and elements that say nothing about goods, mass, value or time. Measures, amounts, quantities and times count inside
-/// them, too.
+/// Groups and elements unrelated to goods, mass, value or time. Measures, amounts, quantities and times nested in them
+/// are still checked.
 const ADMINISTRATIVE: &str = "\
     AEOMutualRecognitionParty AdditionalDocument AdditionalInformation Agent Amendment ArrivalTransportMeans Authentication \
     AuthorisationHolder BorderTransportMeans Buyer Carrier Consignee Consignor CurrencyTypeCode CustomsValuation Declarant \
@@ -13,7 +14,7 @@ const ADMINISTRATIVE: &str = "\
     PreviousDocument RegionID Seller SequenceNumeric SpecificCircumstancesCodeCode Submitter SupervisingOffice Surety TradeTerms \
     TransactionNatureCode TypeCode UCR ValuationAdjustment Warehouse ContainerCode";
 
-/// The paths of all elements without children below a complex type, each with the name of its data type.
+/// Collects the path and data type name of every leaf element under a complex type.
 fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, String)>) {
     for element in complex.child("sequence").unwrap().children("element") {
         let path = [path, &[element.attribute("name").unwrap().to_owned()]].concat();
@@ -24,7 +25,8 @@ fn leaves(complex: &Element<'_>, path: &[String], found: &mut Vec<(Vec<String>, 
     }
 }
 
-/// The valid declaration with one more element, as the last child of its deepest existing ancestor.
+/// Returns the valid declaration with an element inserted at `path`, as the last child of its deepest existing
+/// ancestor.
 fn with(path: &[String], value: &str) -> String {
     let closing = |depth: usize| format!("</{}>", if depth == 0 { "Declaration" } else { &path[depth - 1] });
     let source = Source::decode(SOUND.as_bytes(), &Limits::DECLARATION).unwrap();
@@ -64,10 +66,10 @@ fn every_element_of_the_schema_that_carries_goods_mass_value_or_time_is_used_or_
         if !kinds.iter().any(|kind| data_type.ends_with(kind)) && path.iter().any(administrative) {
             continue;
         }
-        // An element that the valid declaration already has becomes a repeat.
+        // If the valid declaration already has this element, this adds a second occurrence.
         let mut changed = read(with(path, "77").as_bytes()).unwrap();
         changed.digest = sound.digest;
-        assert_ne!(changed, sound, "{} is skipped in silence", path.join("/"));
+        assert_ne!(changed, sound, "{} is silently ignored", path.join("/"));
         checked += 1;
     }
     assert!(all.len() > 300 && checked > 40, "{checked} of {}", all.len());

@@ -1,4 +1,5 @@
-//! Reads XML or JSON by a layout into the consignments of a CUSCAR, which then gives each container its manifest.
+//! Parses XML or JSON according to a layout. The data is converted to CUSCAR consignments, so that the CUSCAR code
+//! builds each container's manifest.
 
 mod bills;
 mod cargo;
@@ -32,17 +33,17 @@ use crate::read::ports::Ports;
 use crate::read::segment::{Segment, cut, segments};
 use crate::syntax::{is_json, xml_root};
 
-/// An ASYCUDA bill with one container has about 70 elements. One attachment may fill the file.
+/// An ASYCUDA bill with one container has about 70 elements. A single attachment may be as large as the whole file.
 const LIMITS: Limits = Limits {
     bytes: BYTES_MAX,
     elements: 2_000_000,
     text: BYTES_MAX,
     ..Limits::DECLARATION
 };
-/// A message reference keeps so much of a document number.
+/// Maximum document number length that a message reference preserves.
 const NUMBER_MAX: usize = 70;
 
-/// Why an XML or JSON document is refused as a whole, and what to do.
+/// An error that rejects an entire XML or JSON document. The message includes a remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct StructuredError(String);
@@ -56,12 +57,13 @@ impl From<ReadError> for StructuredError {
     }
 }
 
-/// Reads a manifest or declaration as one message, by the given layout or else a built-in one.
+/// Parses a manifest or declaration as one message, using `layout` or, if that is `None`, a built-in layout.
 ///
-/// `container` takes the goods of a declaration that names none. `salt` must give random bytes, for the names of parties.
+/// If a declaration lists no container, its goods are assigned to `container`. `salt` must return random bytes, which
+/// are used to salt party names.
 ///
 /// # Errors
-/// If the file is malformed, incomplete or too large, or no layout describes it.
+/// Fails if the file is malformed, incomplete or too large, or if no layout matches it.
 pub fn read_structured(
     bytes: &[u8],
     layout: Option<&Layout>,
@@ -120,7 +122,7 @@ fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
         .map_err(|error| StructuredError(format!("the JSON cannot be read: {error}; correct or split it")))
 }
 
-/// A segment for the parts of the consignment model that take their input in this form.
+/// Builds a segment from `text`, for CUSCAR code that accepts only segments as input.
 fn segment(text: &str) -> Result<Segment<'_>, ReadError> {
     segments(text).next().unwrap_or(Err(ReadError::Empty))
 }
@@ -131,7 +133,7 @@ struct Reader<'a> {
     cuscar: Cuscar,
     budget: Budget,
     screening: Screening<'a>,
-    /// What the bills of each container state, by its index.
+    /// The directions stated by each container's bills, keyed by container index.
     directions: BTreeMap<usize, Vec<Option<Direction>>>,
 }
 
@@ -164,7 +166,7 @@ impl Reader<'_> {
         self.complete_items(call.as_ref(), arrival, &consolidation);
 
         let mut message = self.header.finish();
-        // Files have no function code, and one that is loaded again leaves appended bills alone.
+        // These files have no function code. `Change` ensures that reloading a manifest preserves bills appended since.
         message.function = if document.layout.is_declaration() {
             Function::Replace
         } else {
@@ -183,7 +185,7 @@ impl Reader<'_> {
         })
     }
 
-    /// Sets the format, and the number by which a later file finds this one.
+    /// Sets the message's format and the document number that later files use to refer to it.
     fn identify(&mut self, digest: Digest) -> Result<(), StructuredError> {
         let Fields { layout, node, .. } = self.document;
         let key = layout.key.iter().find_map(|paths| {
@@ -219,7 +221,7 @@ impl Reader<'_> {
         message.format = format!("{prefix}{}", layout.name);
         message.reference.clear();
         message.document_number = number;
-        // The files of one manifest may come from several agents and by several routes.
+        // Derive the sender from the issuer, because one manifest's files may come from several agents and channels.
         message.sender = format!("{prefix}{}", self.document.code("issuer").unwrap_or_default());
         message.voyage = (!layout.is_declaration()).then_some(key);
         self.header.document_name = Some((1, String::new()));
@@ -296,14 +298,15 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The index of the container with this number. Its position in the message is one more.
+    /// Returns the index of the container with this number, adding it if it is new. Its segment position is the index
+    /// plus one.
     fn container(&mut self, written: &str) -> Result<usize, ReadError> {
         let mut eqd = segment("EQD+CN'")?;
         eqd.position = self.cuscar.equipment.len() + 1;
         self.cuscar.named(written, &eqd, &mut self.budget)
     }
 
-    /// A container that only an unknown element names must not pass in silence.
+    /// Reports containers that appear only in unmapped elements as invalid, so that they are not silently dropped.
     fn refuse_unread_containers(&mut self) -> Result<(), ReadError> {
         let unread: BTreeSet<String> = std::mem::take(&mut self.screening.unread_containers);
         for written in unread {
@@ -320,7 +323,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Adds what these documents state and a CUSCAR only implies.
+    /// Applies consolidation, direction and vessel call, which these documents state explicitly but a CUSCAR only
+    /// implies.
     fn complete_items(&mut self, call: Option<&VesselCall>, arrival: Option<DateTime>, consolidation: &Consolidation) {
         for item in &mut self.header.message.items {
             let Action::Declare(manifest) = &mut item.action else {
@@ -328,7 +332,7 @@ impl Reader<'_> {
             };
             consolidation.apply(manifest);
             let routing = &mut manifest.routing;
-            // One bill for this country is enough to have the container screened as such.
+            // A single import or export bill is enough to screen the whole container in that direction.
             let stated = self.directions.remove(&(item.segment - 1)).unwrap_or_default();
             let stated = stated.into_iter().min_by_key(|direction| match direction {
                 Some(Direction::Import) => 0,

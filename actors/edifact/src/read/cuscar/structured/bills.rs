@@ -19,7 +19,7 @@ use crate::read::cuscar::Consignment;
 use crate::read::goods::{Goods, Placement};
 use crate::read::segment::cut;
 
-/// What a bill takes of the budget besides its goods and parties.
+/// Bytes charged to the budget per bill, in addition to its goods and parties.
 const BILL_BYTES: usize = 4 * ENTRY_BYTES;
 
 /// A bill whose goods are not yet distributed.
@@ -30,14 +30,15 @@ pub(super) struct BillEntry<'a> {
     pub(super) consignment: Consignment,
     pub(super) cargo: Cargo,
     direction: Option<Direction>,
-    /// Its elements, inner ones first, each with the container that it alone concerns.
+    /// The bill's elements, innermost first. A container-specific element is paired with the container's index.
     elements: Vec<(&'a Node, Option<usize>)>,
 }
 
-/// Containers or goods that stand outside their bills, by the bill that they name.
+/// Container or goods elements that are not nested in a bill, keyed by the bill number that they refer to.
 type Joined<'a> = HashMap<BillNo, Vec<Fields<'a>>>;
 
-/// A bill that recurs for a container with the same masses may be a copy or a further lot, so it is counted and reported.
+/// Reports bills that repeat with the same container and masses. A repeat may be a duplicate or an additional lot, so
+/// its mass is still counted.
 fn report_repetitions(bills: &mut [BillEntry<'_>]) {
     let mut seen = BTreeSet::new();
     for bill in bills {
@@ -117,7 +118,7 @@ impl<'a> Reader<'a> {
         joined
     }
 
-    /// A bill without its cargo. `master` and `direction` are those of the document.
+    /// Reads a bill, excluding its cargo. `master` and `direction` are the document-level defaults.
     fn bill(
         &mut self,
         fields: Fields<'a>,
@@ -146,7 +147,8 @@ impl<'a> Reader<'a> {
             &mut consignment.itinerary,
         )?;
         let mut types = fields.all("type", Usage::Code);
-        // A house bill is itself consolidated cargo, so only its type code can say that further bills follow.
+        // Every house bill is consolidated cargo, so only the first value, its type code, shows whether more bills
+        // follow.
         if master.is_some() {
             types.truncate(1);
         }
@@ -168,7 +170,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Containers and goods may stand side by side, or either inside the other.
+    /// Reads a bill's containers and goods, which may be siblings or nested either way round.
     fn cargo(
         &mut self,
         bill: &mut BillEntry<'a>,
@@ -177,7 +179,7 @@ impl<'a> Reader<'a> {
     ) -> Result<(), ReadError> {
         let layout = self.document.layout;
         let nests = layout.container.has("each") && layout.goods.has("each");
-        // A path at any depth finds a nested element twice.
+        // A `//` path matches a nested element twice, so deduplicate.
         let mut seen = BTreeSet::new();
         let mut is_new =
             |fields: &Fields<'a>| seen.insert((std::ptr::from_ref(fields.section), std::ptr::from_ref(fields.node)));
@@ -207,7 +209,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Adds the container that a node names to a bill.
+    /// Adds the container identified by `number` to `bill`, and returns its index.
     fn place(&mut self, bill: &mut BillEntry<'a>, number: Option<&Node>) -> Result<usize, ReadError> {
         let index = self.container(number.map_or("", |node| node.text.as_str()))?;
         if let Some(node) =
@@ -219,7 +221,8 @@ impl<'a> Reader<'a> {
         Ok(index)
     }
 
-    /// Returns the container's index. A listing without a number is refused later, unless it is the bill's own element.
+    /// Reads a container entry and returns the container's index. An entry without a number is rejected later, or
+    /// ignored if it is the bill element itself.
     fn listing(
         &mut self,
         bill: &mut BillEntry<'a>,
@@ -298,7 +301,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// It is in the `outer` containers unless it names its own.
+    /// Reads a goods or commodity element. It inherits the `outer` containers unless it lists its own.
     fn goods_entry(
         &mut self,
         bill: &mut BillEntry<'a>,
@@ -313,7 +316,7 @@ impl<'a> Reader<'a> {
         {
             let known = bill.consignment.equipment.len();
             containers.insert(self.place(bill, Some(node))?);
-            // A mistyped number would keep the goods from the container that they are in.
+            // The number may be mistyped, in which case the goods would be missing from their real container.
             if bill.consignment.equipment.len() > known && !bill.cargo.listings.is_empty() {
                 let detail =
                     "goods name a container that their bill does not list, and may be in this one; read the original";
@@ -330,7 +333,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Accounts for the rest of a bill's text, and gives its goods to its containers.
+    /// Screens or reports a bill's remaining text, and distributes its goods to its containers.
     pub(super) fn add_bill(&mut self, bill: BillEntry<'a>) -> Result<(), ReadError> {
         let mut consignment = bill.consignment;
         for (node, container) in bill.elements {

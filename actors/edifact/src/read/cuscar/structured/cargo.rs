@@ -1,4 +1,4 @@
-//! A bill describes its cargo twice, by container and by goods item. This combines both, and counts each quantity once.
+//! Merges a bill's two cargo descriptions, by container and by goods item, counting each quantity once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,20 +21,20 @@ use crate::read::segment::cut;
 const CONTAINER_HEADING: &str = "8609";
 const CODE_DIGITS_MAX: usize = 22;
 
-/// What one element says about goods.
+/// The goods data from one element.
 #[derive(Clone, Default)]
 pub(super) struct Line {
-    /// Without its codes.
+    /// The commodity code and UN number stay unset until `into_items`.
     pub(super) item: GoodsItem,
     codes: Vec<String>,
     un_numbers: Vec<u16>,
     pub(super) bill: Option<BillNo>,
 }
 
-/// A container under a bill.
+/// A container's entry in a bill.
 pub(super) struct Listing {
     pub(super) container: usize,
-    /// The index of the only goods item that it is about.
+    /// The index of a goods item, if the entry applies only to that item.
     pub(super) item: Option<usize>,
     pub(super) empty: bool,
     /// The tare, if the mass may include it.
@@ -43,7 +43,7 @@ pub(super) struct Listing {
 }
 
 pub(super) struct GoodsEntry {
-    /// Empty if it names none.
+    /// Empty if the entry lists no containers.
     pub(super) containers: BTreeSet<usize>,
     pub(super) line: Line,
 }
@@ -58,18 +58,18 @@ pub(super) struct Cargo {
     pub(super) amount: Option<Amount>,
 }
 
-/// The sum, if there are values and all are known.
+/// Returns the sum, or `None` if `values` is empty, has an unknown value or overflows.
 pub(super) fn total(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
     values.reduce(|sum, value| sum?.checked_add(value?)).flatten()
 }
 
-/// The codes in a field. What `parse` does not understand may name goods, and is reported as such.
+/// Parses the codes in a field. Free text that `parse` rejects may describe goods, so it is reported as unread text.
 fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&str) -> (Vec<T>, bool)) -> Vec<T> {
     let mut codes = Vec::new();
     for node in fields.all(key, Usage::Code) {
         let (found, is_clear) = parse(cut(&node.text, TEXT_MAX));
         codes.extend(found);
-        // Those of a container and of its goods item must fit together.
+        // Use half the limit, because a container's codes may be merged with a goods item's.
         if codes.len() > CODES_MAX / 2 || node.text.len() > TEXT_MAX || (!is_clear && unread::is_prose(&node.text)) {
             codes.truncate(CODES_MAX / 2);
             notes.push(finding(
@@ -121,7 +121,8 @@ impl Line {
         }
     }
 
-    /// Even an empty container needs a description, such as "Empty container", which declares nothing.
+    /// Returns whether the line declares actual cargo. The mandatory description of an empty container, such as "Empty
+    /// container", does not count.
     pub(super) fn declares_goods(&self, in_empty: bool) -> bool {
         let mut container = Equipment::default();
         (container.empty, container.description) = (in_empty, self.item.description.clone());
@@ -133,7 +134,7 @@ impl Line {
                 .any(|code| !(in_empty && code.starts_with(CONTAINER_HEADING)))
     }
 
-    /// One item, and one more for each further code.
+    /// Converts the line to a goods item, plus an extra item for each additional code.
     pub(super) fn into_items(mut self) -> Vec<GoodsItem> {
         self.item.commodity_code = self.codes.first().map_or("", String::as_str).into();
         self.item.dangerous_goods = self.un_numbers.first().copied();
@@ -142,7 +143,8 @@ impl Line {
         items
     }
 
-    /// Its copy for one of `among` containers. Quantities that several share belong to none.
+    /// Copies the line for one of `container_count` containers. Quantities are dropped if several containers share
+    /// them.
     fn share(&self, among: usize, budget: &mut Budget) -> Result<Self, ReadError> {
         budget.manifest_bytes.add(ENTRY_BYTES * (2 + self.codes.len()))?;
         let mut share = self.clone();
@@ -153,14 +155,15 @@ impl Line {
         Ok(share)
     }
 
-    /// The same goods, whose mass and packages another line counts.
+    /// Zeroes the mass and package count, because another line already includes them.
     fn counted_elsewhere(mut self) -> Self {
         let item = &mut self.item;
         (item.gross_mass_g, item.net_mass_g, item.packages) = (Some(0), None, Some(0));
         self
     }
 
-    /// Completes a container's line from its goods item. They stay two lines if one cannot hold both.
+    /// Merges a goods item into a container's line. Returns two lines if the origins conflict or the joined description
+    /// is too long.
     fn merge(mut self, goods: Self) -> Vec<Self> {
         let (own, other) = (&mut self.item, &goods.item);
         own.gross_mass_g = own.gross_mass_g.or(other.gross_mass_g);
@@ -190,7 +193,7 @@ fn mass(lines: &[Line]) -> Option<u64> {
     total(lines.iter().map(|line| line.item.gross_mass_g))
 }
 
-/// The lines of one container, from its listings and its shares of the goods.
+/// Combines a container's listings with its share of the goods items.
 fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
     if listed.len() == 1 && goods.len() == 1 {
         return listed.remove(0).merge(goods.remove(0));
@@ -204,7 +207,7 @@ fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
     if goods_count {
         lines.append(&mut goods);
     } else {
-        // The first goods item describes what a listing only weighs.
+        // A listing without a description uses that of the first goods item.
         let first = goods
             .first()
             .map(|first| first.item.description.clone())
@@ -223,7 +226,8 @@ fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
 }
 
 impl Cargo {
-    /// Compares the containers' masses with the bill's, and takes out the tares if they explain the difference.
+    /// Compares the total container mass with the total goods mass, and subtracts the tares if they explain the
+    /// difference.
     fn check_masses(&mut self, notes: &mut Notes) {
         let listed = total(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
         let of_goods = total(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
@@ -254,7 +258,8 @@ impl Cargo {
         );
     }
 
-    /// The lines of each of the bill's containers. Goods that name no container may be in any that is not empty.
+    /// Returns the lines for each of the bill's containers. Goods that list no container are assigned to every
+    /// non-empty container.
     pub(super) fn distribute(
         mut self,
         containers: &BTreeSet<usize>,

@@ -1,4 +1,4 @@
-//! Master bills and their house bills.
+//! Links master bills to their house bills, so that consolidated cargo is counted once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +18,11 @@ pub(super) struct Consolidation {
 }
 
 impl Consolidation {
-    /// Also gives a bill without containers those of its master, or else of its house bills.
+    /// Links house bills to their masters. A bill without containers inherits them from its master or, failing that,
+    /// from its house bills.
     ///
-    /// `master` is that of a whole file of house bills, which may come before the manifest and may be one of several.
+    /// `master` is the document-level master bill of a file of house bills. Such a file may arrive before the manifest,
+    /// and a master may have several.
     pub(super) fn link(
         bills: &mut [BillEntry<'_>],
         master: Option<BillNo>,
@@ -55,7 +57,8 @@ impl Consolidation {
         Ok(linked)
     }
 
-    /// Marks the masters that wait, and counts cargo once that both a master and its house bills declare.
+    /// Marks the masters that await house bills, and corrects the gross mass for cargo declared on both a master and
+    /// its house bills.
     pub(super) fn apply(&self, manifest: &mut Manifest) {
         for number in Vec::from_iter(
             manifest

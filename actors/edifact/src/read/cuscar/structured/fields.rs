@@ -1,4 +1,4 @@
-//! The values of one element, by a section of the layout. Reading a value marks its node.
+//! Typed access to an element's fields, as mapped by a layout section. Reading a field marks its node as used.
 
 use std::collections::HashSet;
 
@@ -27,18 +27,18 @@ pub(super) struct Fields<'a> {
     pub(super) node: &'a Node,
 }
 
-/// A text with single spaces in place of line ends and indentation.
+/// Collapses line breaks and indentation to single spaces.
 pub(super) fn one_line(text: &str) -> String {
     Vec::from_iter(text.split_whitespace()).join(" ")
 }
 
-/// A finding about an element. It must not quote the content.
+/// Builds a finding about `node`. `detail` must not quote the node's content.
 pub(super) fn finding(code: FindingCode, node: &Node, detail: &str) -> Finding {
     Finding::new(code, cut(&node.name, 60), detail)
 }
 
 impl<'a> Fields<'a> {
-    /// The elements below this one that a section describes; this one itself if the section has no `each`.
+    /// Returns the descendants matched by the section's `each` paths, or this element if the section has no `each`.
     pub(super) fn each(self, section: &'a Section) -> Vec<Self> {
         let own = Self { section, ..self };
         if !section.has("each") {
@@ -48,7 +48,7 @@ impl<'a> Fields<'a> {
         nodes.map(|node| Self { node, ..own }).collect()
     }
 
-    /// Each node once, even if several paths lead to it.
+    /// Returns the nodes for `key`, deduplicated across its paths.
     pub(super) fn nodes(self, key: &str) -> Vec<&'a Node> {
         let paths = self.section.paths(key);
         let mut nodes = Vec::from_iter(paths.iter().flat_map(|path| path.nodes(self.node)));
@@ -59,7 +59,7 @@ impl<'a> Fields<'a> {
         nodes
     }
 
-    /// All nodes of a field that have a text.
+    /// Returns the non-empty nodes for `key`, and marks them with `usage`.
     pub(super) fn all(self, key: &str, usage: Usage) -> Vec<&'a Node> {
         let mut nodes = self.nodes(key);
         nodes.retain(|node| !node.text.is_empty());
@@ -67,12 +67,12 @@ impl<'a> Fields<'a> {
         nodes
     }
 
-    /// All texts of a field, for a caller that keeps them.
+    /// Joins all texts for `key` and marks them as fully used, so the caller must store the result.
     pub(super) fn text(self, key: &str) -> String {
         Vec::from_iter(self.all(key, Usage::Complete).iter().map(|node| node.text.as_str())).join("\n")
     }
 
-    /// The node of a field with one value. A repetition stays unread.
+    /// Returns the node of a single-valued field. Repeated occurrences are left unread.
     pub(super) fn first(self, key: &str) -> Option<&'a Node> {
         let paths = self.section.paths(key).iter();
         let nodes = Vec::from_iter(paths.filter_map(|path| path.select(self.node).first().copied()));
@@ -84,7 +84,7 @@ impl<'a> Fields<'a> {
         self.first(key).map(|node| node.text.as_str())
     }
 
-    /// Reports a value that `parse` does not take.
+    /// Parses a single-valued field, adding a finding if `parse` rejects it.
     pub(super) fn parsed<T>(
         self,
         key: &str,
@@ -129,7 +129,7 @@ impl<'a> Fields<'a> {
         self.number(key, notes).map(|number| number.round() as u32)
     }
 
-    /// Zero stands for an unknown mass.
+    /// Parses a mass into grams. Zero means unknown and yields `None`.
     pub(super) fn grams(self, key: &str, notes: &mut Notes) -> Option<u64> {
         let grams = (self.number(key, notes)? * self.layout.mass_unit.grams()).round() as u64;
         (grams > 0).then_some(grams)
@@ -147,7 +147,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// In a manifest even a short number counts, because a later file replaces goods by their bill.
+    /// Parses a bill number. Manifests accept even short numbers, because later files replace goods by bill number.
     pub(super) fn bill(self, key: &str) -> Option<BillNo> {
         let written = self.code(key).filter(|text| !says_none(text))?;
         match self.layout.is_declaration() {
@@ -185,7 +185,7 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// Takes its ports, under their qualifiers in code list 3227.
+    /// Adds the element's ports to `route` and `itinerary`, as LOC segments with qualifiers from code list 3227.
     pub(super) fn route(
         self,
         direction: Option<Direction>,
@@ -206,7 +206,8 @@ impl<'a> Fields<'a> {
             route.take(&loc, ports);
             itinerary.take(&loc, ports);
         }
-        // Such cargo passes through this port, wherever it is discharged. An unnamed port of discharge counts as this one.
+        // Exports and transhipments pass through this port, wherever they are discharged. An empty LOC+11 is treated as
+        // this port.
         if matches!(direction, Some(Direction::Export | Direction::Transhipment)) {
             itinerary.take(&segment("LOC+11'")?, ports);
         }
@@ -218,7 +219,7 @@ fn has_text(node: &Node) -> bool {
     !node.text.is_empty() || node.children.iter().any(has_text)
 }
 
-/// With its offset from UTC in minutes, if it states one.
+/// Parses a time of day and its optional UTC offset, in minutes.
 fn time_of_day(text: &str) -> Option<(NaiveTime, Option<i16>)> {
     let (time, zone) = text.split_at(text.find(['Z', '+', '-']).unwrap_or(text.len()));
     let offset = match zone {

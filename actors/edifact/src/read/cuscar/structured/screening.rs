@@ -1,4 +1,4 @@
-//! Takes parties and remarks, and has everything else that the layout leaves screened or reported (P20).
+//! Extracts parties and remarks, and ensures that all unmapped content is screened or reported (invariant P20).
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -20,12 +20,12 @@ const BASE64_LINE_MIN: usize = 60;
 pub(super) struct Screening<'a> {
     layout: &'a Definition,
     salt: fn() -> [u8; 16],
-    /// A party that every bill repeats has one salt, and so one stored record.
+    /// Salts by party value, so that a party repeated in many bills is stored only once.
     salts: HashMap<String, [u8; 16]>,
-    /// Whether each element name is routine.
+    /// Caches whether an element name matches the layout's `routine` patterns.
     routine: HashMap<&'a str, bool>,
     pub(super) names: BTreeSet<String>,
-    /// The routine text of a declaration, which has more tariff texts than one container's notes hold.
+    /// A declaration's routine text. Stored separately because its tariff texts would exceed the per-container limit.
     pub(super) common_asides: BTreeSet<Aside>,
     pub(super) unread_containers: BTreeSet<String>,
 }
@@ -50,7 +50,7 @@ impl<'a> Screening<'a> {
         }
     }
 
-    /// Takes the parties and remarks of an element.
+    /// Appends an element's parties and remarks to `list`.
     pub(super) fn parties(&mut self, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
         for (key, role) in ROLES {
             for node in fields.nodes(key) {
@@ -76,7 +76,7 @@ impl<'a> Screening<'a> {
         }
     }
 
-    /// As in NAD, the code comes first and stands for the trader.
+    /// Appends one party. As for NAD segments, the code is added first because it represents the trader.
     fn party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
         fields.node.mark(Usage::Complete);
         let codes = fields.all("code", Usage::Complete);
@@ -139,7 +139,7 @@ impl<'a> Screening<'a> {
         })
     }
 
-    /// Deals with every text in and below a node that is not yet accounted for.
+    /// Screens or reports all text in `node` and its descendants that has not been fully used.
     pub(super) fn account(&mut self, node: &'a Node, in_routine: bool, notes: &mut Notes) {
         let usage = node.usage.replace(Usage::Complete);
         let is_open = usage != Usage::Complete && !node.text.is_empty();
@@ -213,7 +213,7 @@ fn is_attachment(text: &str) -> bool {
     text.len() > TEXT_MAX && lines().all(is_base64) && lines().rev().skip(1).all(|line| line.len() >= BASE64_LINE_MIN)
 }
 
-/// Such values are no references, although they have enough digits.
+/// Detects dates and decimal numbers, which have enough digits to be mistaken for references.
 fn is_date_or_fraction(text: &str) -> bool {
     let lengths = |marks: [char; 2]| -> Option<Vec<usize>> {
         text.split(marks)
