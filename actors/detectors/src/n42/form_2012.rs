@@ -1,4 +1,5 @@
-//! The form of 2012: `RadInstrumentData/RadMeasurement/Spectrum` with detectors and calibrations by reference.
+//! Parses the 2012 edition of N42.42: `RadInstrumentData/RadMeasurement/Spectrum`, which refers to detectors and
+//! calibrations by id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,20 +15,20 @@ use super::windows::Windows;
 use super::{DetectorInfo, DetectorKind, DetectorSample, Instrument, N42Error, SampleClass, once, place, values};
 use crate::xml::Element;
 
-/// Names of durations; the second of each pair is that of 2006.
+/// Element names for real time and live time. The second name of each pair is the 2006 spelling.
 pub(super) const REAL: [&str; 2] = ["RealTimeDuration", "RealTime"];
 pub(super) const LIVE: [&str; 2] = ["LiveTimeDuration", "LiveTime"];
 
-/// What measurements refer to.
+/// Definitions that measurements refer to, keyed by id.
 struct References<'e> {
     scales: BTreeMap<&'e str, Scale>,
     resolutions: BTreeMap<&'e str, Resolution>,
     windows: BTreeMap<&'e str, Windows>,
-    /// Detectors whose spectra are of gamma rays and whose gross counts are of neutrons.
+    /// Detectors that report gamma rays as spectra and neutrons as gross counts.
     both: BTreeSet<&'e str>,
 }
 
-/// Reads records that belong together: a device may write one for each interval.
+/// Parses `records` as a single record, because a device may write one per interval.
 pub(super) fn read<'e>(
     records: &[&'e Element<'_>],
     samples: &mut Samples<'e>,
@@ -90,7 +91,7 @@ pub(super) fn read<'e>(
         read_measurement(measurement, position, &references, samples, notes)?;
         position += 1;
     }
-    // What software derived from measurements is used where it is all there is: foregrounds, backgrounds.
+    // Derived data is only a fallback for missing measurements. Foreground and background are considered separately.
     let measured = [
         SampleClass::Foreground,
         SampleClass::Background,
@@ -117,7 +118,7 @@ pub(super) fn read<'e>(
         notes.add(FindingCode::ElementMisplaced, "DerivedData", || {
             "the record has no other measurements, so the derived counts were used".to_owned()
         });
-        // Several results for one interval are one exposure.
+        // Derived results with the same start and duration describe one exposure, so they share a position.
         let times = (derived.text_at(&["StartDateTime"]), derived.text_at(&[REAL[0]]));
         position += 1;
         let at = match times {
@@ -197,7 +198,7 @@ fn spectrum<'e>(
     let reference = element.attribute("energyCalibrationReference").unwrap_or_default();
     let scale = match (references.scales.get(reference), references.scales.first_key_value()) {
         (Some(scale), _) => Some(scale),
-        // The only one must be meant, whatever it is called.
+        // If there is only one calibration, use it even though its id does not match.
         (None, Some((id, scale))) if references.scales.len() == 1 => {
             notes.add(FindingCode::CalibrationOdd, "energyCalibrationReference", || {
                 format!(
@@ -241,7 +242,8 @@ fn spectrum<'e>(
     }))
 }
 
-/// The resolution calibration that a spectrum refers to, or the only one of the only gamma detector.
+/// Returns the resolution calibration that `spectrum` refers to. Falls back to the record's only one if there is also
+/// exactly one gamma detector.
 fn resolution(spectrum: &Element<'_>, references: &References<'_>, samples: &Samples<'_>) -> Option<Resolution> {
     let known = &references.resolutions;
     let referred = spectrum
@@ -286,7 +288,7 @@ fn gross_counts<'e>(
     Ok(Some(Share::gross(detector, kind, (real, live), counts)))
 }
 
-/// The element of a spectrum or of gross counts that holds the numbers; a finding if it holds none.
+/// Returns the child `name`, which holds the counts. Adds a finding and returns `None` if it is missing or empty.
 fn counted<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Notes) -> Option<&'e Element<'a>> {
     let data = element.child(name).filter(|data| !channel_text(data).trim().is_empty());
     if data.is_none() {
@@ -297,7 +299,8 @@ fn counted<'e, 'a>(element: &'e Element<'a>, name: &'static str, notes: &mut Not
     data
 }
 
-/// The detector that counts name; the only one of their kind if they name none.
+/// Returns the name of the detector that `element` refers to. Without a reference, falls back to the only detector of
+/// `default_kind`, or else to an empty name.
 fn detector_name(element: &Element<'_>, usual: DetectorKind, samples: &Samples<'_>) -> String {
     match element.attribute("radDetectorInformationReference") {
         None | Some("") => samples.only(usual).unwrap_or_default().to_owned(),

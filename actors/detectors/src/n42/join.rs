@@ -1,17 +1,18 @@
-//! Joins the parts of one interval that a document states apart.
+//! Merges partial samples that cover the same interval.
 //!
-//! Devices label spectra with a sample number or a source type and leave the neutron counts beside them unlabelled, or write one
-//! measurement for each detector. Taken as samples of their own, the parts would multiply the time of a pass.
+//! Some devices label spectra with a sample number or source type but leave the accompanying neutron counts unlabelled.
+//! Others write one measurement per detector. Treating these parts as separate samples would multiply the duration of a
+//! pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::SampleClass;
 use super::samples::{Key, Open};
 
-/// How many samples of a group are tried as the rest of an interval; bounds the work on hostile documents.
+/// Maximum number of merge targets tried per sample. Bounds the work on malicious documents.
 const CANDIDATES_MAX: usize = 64;
 
-/// Moves each part into the sample that it belongs to, which leaves it empty.
+/// Merges each partial sample into the matching sample. Merged parts stay in the slice, with no entries.
 pub(super) fn join_parts(samples: &mut [Open<'_>]) {
     join_by(samples, |sample| Some(sample.interval.position), is_better_labelled);
     join_by(samples, |sample| Some(sample.interval.key), is_better_labelled);
@@ -22,7 +23,7 @@ pub(super) fn join_parts(samples: &mut [Open<'_>]) {
     });
 }
 
-/// Unlabelled samples in an empty lane that last much longer than any occupied one are the portal's background.
+/// Labels an unclassified, unoccupied sample as background if it is much longer than every occupied sample.
 pub(super) fn label_backgrounds(samples: &mut [Open<'_>]) {
     const LONGER: u64 = 5;
     let occupied = samples.iter().filter(|sample| sample.interval.occupied == Some(true));
@@ -41,7 +42,7 @@ fn numbered(sample: &Open<'_>) -> bool {
     matches!(sample.interval.key, Key::Number(_))
 }
 
-/// Whether `host` has a label that `part` lacks, and none that contradicts it.
+/// Returns whether `target` has a class or sample number that `part` lacks, and no conflicting label.
 fn is_better_labelled(host: &Open<'_>, part: &Open<'_>) -> bool {
     let (of_host, of_part) = (host.interval, part.interval);
     if of_host.class == of_part.class {
@@ -50,7 +51,8 @@ fn is_better_labelled(host: &Open<'_>, part: &Open<'_>) -> bool {
     of_part.class == SampleClass::Unspecified && (of_part.key == of_host.key || !numbered(part))
 }
 
-/// Within each group, joins a part to the first host that lasts as long and has none of its detectors; foregrounds come first.
+/// Within each group, merges each part into the first target that satisfies `belongs` and `can_merge`. Foreground
+/// targets are tried first.
 fn join_by<G: Ord>(
     samples: &mut [Open<'_>],
     group: impl Fn(&Open<'_>) -> Option<G>,
@@ -82,7 +84,7 @@ fn join_by<G: Ord>(
     }
 }
 
-/// Whether two samples have different detectors and, as far as is known, the same length.
+/// Returns whether the samples have no detector in common and their durations, if known, agree within 10 %.
 fn complement(host: &Open<'_>, part: &Open<'_>) -> bool {
     let times = host.real_us().zip(part.real_us());
     if host.shares.is_empty() || times.is_some_and(|(one, two)| one.abs_diff(two) > one / 10) {

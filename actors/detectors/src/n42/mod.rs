@@ -1,9 +1,10 @@
-//! Reader of ANSI N42.42 radiation data, in the forms of 2006 (`N42InstrumentData`) and 2012 (`RadInstrumentData`).
+//! Parses ANSI N42.42 radiation data, in the 2006 (`N42InstrumentData`) and 2012 (`RadInstrumentData`) editions.
 //!
-//! Both forms become one [`RadiationRecord`]. Real devices deviate from both: every deviation that leaves the counts
-//! readable is a finding; what leaves them unreadable is refused, with the element and the reason. Counts that a document states
-//! several times (on several energy scales, in a sum beside its parts, derived by software) are counted once. An element
-//! that carries counts, time or calibration is used, or reported as unused.
+//! Both editions produce a [`RadiationRecord`]. Real devices deviate from the standard. A deviation is reported as a
+//! finding if the counts are still readable, and otherwise as an error that names the element and the reason.
+//!
+//! Duplicated counts (on several energy scales, in both a sum and its parts, or derived by software) are counted once.
+//! Every element that carries counts, times or a calibration is either used or reported as unused.
 
 mod calibration;
 mod counts;
@@ -34,16 +35,17 @@ use notes::Notes;
 pub use packed::{PackedCounts, PackedSpectrum};
 use samples::Samples;
 
-/// The most channels of one spectrum. Germanium portals have 16,384.
+/// Maximum channels per spectrum. Germanium portals have 16,384.
 pub const CHANNELS_MAX: usize = 65_536;
-/// The most channels of one record after expanding runs of zeros: 133 samples of 8 germanium detectors are 17.4 million.
+/// Maximum channels per record, after expanding runs of zeros. For comparison, 133 samples from 8 germanium detectors
+/// have 17.4 million.
 pub const RECORD_CHANNELS_MAX: usize = 64 << 20;
-/// The most samples of one record: 40 minutes at 4 Hz.
+/// Maximum samples per record: 40 minutes at 4 Hz.
 pub const SAMPLES_MAX: usize = 10_000;
-/// The most detectors of one record.
+/// Maximum detectors per record.
 pub const DETECTORS_MAX: usize = 256;
 
-/// Which form of the standard a record was written in.
+/// The edition of the N42.42 standard.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     /// `N42InstrumentData`.
@@ -52,135 +54,136 @@ pub enum Form {
     Form2012,
 }
 
-/// Whether spectra are kept, or only their sums.
+/// Whether the parser retains spectra or only their total counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Spectra {
-    /// Each channel that is not in a run of zeros: about the size of the document.
+    /// Retains spectra, with runs of zeros still compressed. Memory use is about the size of the document.
     Keep,
-    /// Channels are checked and summed, and not kept. Reads and refuses exactly the same documents.
+    /// Validates and sums the channels, then discards them. Accepts and rejects exactly the same documents as `Keep`.
     SumOnly,
 }
 
-/// What a radiation instrument measured.
+/// A parsed N42.42 document.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RadiationRecord {
-    /// The form it was written in.
+    /// The edition of the standard that the document uses.
     pub form: Form,
     /// The document's id, if it has one.
     pub document_id: Option<String>,
-    /// Who measured.
+    /// The instrument that took the measurements.
     pub instrument: Instrument,
     /// Every detector that is declared or has sent data, in order of first mention.
     pub detectors: Vec<DetectorInfo>,
     /// The samples, in document order.
     pub samples: Vec<Sample>,
-    /// What deviates from the standard or casts doubt on the data.
+    /// Deviations from the standard, and data quality problems.
     pub findings: Vec<Finding>,
 }
 
-/// The instrument, in its own words.
+/// Instrument metadata from the document.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Instrument {
-    /// Who made it.
+    /// Manufacturer name.
     pub manufacturer: Option<String>,
-    /// Its model.
+    /// Model name.
     pub model: Option<String>,
-    /// Its serial number, as written.
+    /// Serial number, verbatim.
     pub serial: Option<String>,
     /// Class (2012) or type (2006), such as `SpecPortal`.
     pub class: Option<String>,
-    /// The lane it says it stands in.
+    /// The lane number that the instrument reports.
     pub lane_number: Option<u32>,
 }
 
 /// A detector of the instrument.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DetectorInfo {
-    /// Its name in the document; empty if it has none.
+    /// The name in the document, or empty if there is none.
     pub name: String,
-    /// What it counts.
+    /// The type of radiation detected.
     pub kind: DetectorKind,
-    /// Its make, such as `HPGe 50%`.
+    /// The detector type, such as `HPGe 50%`.
     pub description: Option<String>,
 }
 
-/// What a detector counts.
+/// The type of radiation that a detector counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DetectorKind {
     /// Gamma rays.
     Gamma,
     /// Neutrons.
     Neutron,
-    /// Something else, or not said.
+    /// Another or an unspecified type.
     Other,
 }
 
-/// What a sample was taken of.
+/// The measurement class of a sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum SampleClass {
-    /// The object.
+    /// The object being screened.
     Foreground,
-    /// The surroundings.
+    /// Ambient radiation.
     Background,
     /// A calibration source, or the instrument's own activity.
     Calibration,
-    /// Not said.
+    /// The document gives no class.
     Unspecified,
 }
 
-/// What all detectors counted over one interval.
+/// The counts of all detectors over one interval.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sample {
-    /// The document's sample number, or the position from 1 if it numbers nothing.
+    /// The document's sample number, or the 1-based position if there is none.
     pub number: u32,
-    /// What it was taken of.
+    /// The measurement class.
     pub class: SampleClass,
-    /// When it began, milliseconds since 1970 UTC; unknown without a time zone.
+    /// Start time in milliseconds since 1970 UTC. `None` unless the document gives a time with a time zone.
     pub start_ms: Option<i64>,
-    /// A start time without a zone, read as if it were UTC: good only for comparing the samples of one record.
+    /// A start time that lacks a time zone, interpreted as UTC. Only comparable within one record.
     pub local_start_ms: Option<i64>,
-    /// Length of the sample, microseconds, if stated for the sample as a whole.
+    /// Duration in microseconds, if the document gives one for the whole sample.
     pub real_time_us: Option<u64>,
     /// The occupancy flag. See [`FindingCode::OccupancyUnusable`] before using it.
     pub occupied: Option<bool>,
-    /// Each detector's share.
+    /// Per-detector measurements.
     pub detectors: Vec<DetectorSample>,
 }
 
-/// What one detector counted over one interval.
+/// The counts of one detector over one interval.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DetectorSample {
     /// The detector's name; empty if the document gives none.
     pub detector: String,
-    /// What it counts.
+    /// The type of radiation detected.
     pub kind: DetectorKind,
-    /// Length of the interval, microseconds.
+    /// Duration of the interval, in microseconds.
     pub real_time_us: Option<u64>,
-    /// Time in which it could count, microseconds. Rates need this one.
+    /// Real time minus dead time, in microseconds. Use this to compute rates.
     pub live_time_us: Option<u64>,
-    /// All counts; fractional ones are summed first and then rounded.
+    /// Total counts. Fractional counts are summed before rounding.
     pub counts: u64,
-    /// The counts by channel, fractions rounded, if it measured a spectrum and spectra are kept.
+    /// Counts per channel, rounded. `None` if there is no spectrum or spectra are not retained.
     pub spectrum: Option<PackedSpectrum>,
-    /// The counts by energy window, lowest first; empty if it reports none. Windows with known ranges do not overlap.
+    /// Counts per energy window, lowest first. Empty if the detector reports no windows. Windows with known ranges do
+    /// not overlap.
     pub windows: Vec<EnergyWindow>,
     /// Material and resolution of a gamma detector, as far as the document declares them.
     pub description: DetectorDescription,
 }
 
-/// Why a document is not radiation data that can be used.
+/// An error from parsing an N42.42 document.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum N42Error {
     /// Not readable as XML.
     #[error(transparent)]
     Xml(#[from] XmlError),
-    /// A file of a type that is recognised and is not N42.
+    /// The file is of a recognised type other than N42.
     #[error("the file is {name}, not an N42.42 radiation record; {}", advice(name))]
     FileType {
         /// The type with its article, such as "a TIFF image".
         name: &'static str,
     },
-    /// Another kind of document.
+    /// The XML document contains no N42 record.
     #[error(
         "root element {root} is not N42InstrumentData (2006) or RadInstrumentData (2012) and contains neither; \
          send an N42.42 document"
@@ -189,37 +192,37 @@ pub enum N42Error {
         /// The local name of the root.
         root: String,
     },
-    /// Nothing was measured.
+    /// The record contains no counts or spectra.
     #[error("{element} contains no counts and no spectrum{instead}; send the record with its measurements")]
     Empty {
-        /// The element that should hold them.
+        /// The element that should contain the measurements.
         element: &'static str,
-        /// What there is instead; empty if nothing is.
+        /// A message suffix that names the data found instead, or empty.
         instead: String,
     },
-    /// A value without which the counts mean nothing.
+    /// A value needed to interpret the counts is invalid.
     #[error("{element} {place} is invalid: {why}; correct the value at the device")]
     Value {
         /// The element's local name.
         element: String,
-        /// Where it is.
+        /// The element's location in the document.
         place: Place,
-        /// What is wrong.
+        /// The reason that the value is invalid.
         why: String,
     },
-    /// More than this reader takes.
+    /// The document exceeds a parser limit.
     #[error("there are more than {limit} {what} {place}; send the record in parts")]
     Limit {
-        /// What there are too many of.
+        /// The limited quantity, such as "samples".
         what: &'static str,
         /// The limit.
         limit: usize,
-        /// Where.
+        /// The location at which the limit was exceeded.
         place: Place,
     },
 }
 
-/// What to do with a file of another type.
+/// Returns advice for a user who supplied a file of type `name` instead of N42.
 fn advice(name: &str) -> &'static str {
     let is = |words: &[&str]| words.iter().any(|word| name.contains(word));
     if is(&["spectrum"]) {
@@ -235,15 +238,16 @@ fn advice(name: &str) -> &'static str {
     }
 }
 
-/// Reads a record and keeps its spectra.
+/// Parses a record, retaining its spectra.
 ///
 /// # Errors
-/// [`N42Error`] names the element, the byte offset, the reason and what to do.
+/// Fails if the input is not a usable N42.42 record. The [`N42Error`] gives the element, byte offset, reason and
+/// remedy.
 pub fn read(bytes: &[u8]) -> Result<RadiationRecord, N42Error> {
     read_with(bytes, Spectra::Keep)
 }
 
-/// Reads a record.
+/// Parses a record. `spectra` selects whether spectra are retained.
 ///
 /// # Errors
 /// The same as [`read`].
@@ -275,7 +279,7 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
         Form::Form2006 => "ANSIN4242",
         Form::Form2012 => "N42/2011/N42",
     };
-    // In an envelope the record declares its own.
+    // A record inside an envelope declares its own namespace, so the root's namespace is irrelevant.
     let enveloped = document.root.name != form.root();
     if !enveloped && !document.namespace.as_deref().is_some_and(|uri| uri.contains(namespace)) {
         let found = document.namespace.as_deref().unwrap_or("none");
@@ -319,7 +323,7 @@ fn read_record(bytes: &[u8], spectra: Spectra) -> Result<RadiationRecord, N42Err
     })
 }
 
-/// Instruments fill the last block of a file with zeros, or with the end-of-file mark of DOS.
+/// Strips the trailing zeros or DOS end-of-file marks with which instruments pad a file's last block.
 fn without_padding(bytes: &[u8]) -> &[u8] {
     let end = bytes.iter().rposition(|byte| !matches!(byte, 0 | 0x1a));
     let end = end.map_or(bytes.len(), |last| last + 1);
@@ -328,8 +332,8 @@ fn without_padding(bytes: &[u8]) -> &[u8] {
     bytes.get(..end + usize::from(is_wide && end % 2 == 1)).unwrap_or(bytes)
 }
 
-/// The records of a document, which belong together and are read as one: the root, what it wraps as an envelope, what stands within
-/// a record, and what follows it in the same file.
+/// Returns the document's edition and all its record elements, which are then parsed as one. A record can be the root,
+/// be nested in an envelope or another record, or follow the root in the same file.
 fn records<'e, 'a>(
     root: &'e Element<'a>,
     further: &'e [Element<'a>],
@@ -341,7 +345,7 @@ fn records<'e, 'a>(
             .find(|form| form.root() == element.name)
     };
     let all = || std::iter::once(root).chain(further).flat_map(Element::all);
-    // A document that has both editions says everything twice.
+    // A document with both editions contains the same data twice. Prefer 2012.
     let form = all().filter_map(form_of).min_by_key(|form| *form == Form::Form2006);
     let Some(form) = form else {
         return Err(N42Error::Root {
@@ -370,7 +374,7 @@ fn records<'e, 'a>(
     Ok((form, found))
 }
 
-/// Why a record without a sample is of no use, with what it has instead.
+/// Builds the error for a record with no samples, naming any other data that it contains.
 fn nothing_measured(form: Form, records: &[&Element<'_>]) -> N42Error {
     let element = match form {
         Form::Form2006 => "Measurement",
@@ -401,7 +405,7 @@ impl Form {
         }
     }
 
-    /// The name of the format, for the document's descriptor.
+    /// Returns the format name used in the document's descriptor.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Form2006 => "n42-2006",
@@ -411,14 +415,14 @@ impl Form {
 }
 
 impl RadiationRecord {
-    /// The samples of one class.
+    /// Returns the samples of `class`.
     pub fn of_class(&self, class: SampleClass) -> impl Iterator<Item = &Sample> {
         self.samples.iter().filter(move |sample| sample.class == class)
     }
 }
 
 impl Sample {
-    /// Counts of all detectors of one kind; none if there is no such detector.
+    /// Returns the total counts of all detectors of `kind`, or `None` if there is no such detector.
     pub fn counts(&self, kind: DetectorKind) -> Option<u64> {
         let mut of_kind = self.detectors.iter().filter(|d| d.kind == kind).peekable();
         of_kind.peek()?;
@@ -426,9 +430,10 @@ impl Sample {
     }
 }
 
-/// The sample as a portal would have sent it. Without a live time the real time stands in; without both it is zero, and
-/// an interpreter will not use the counts. Detectors that count something else are left out. Runs of zeros become channels, 4
-/// bytes each.
+/// Converts to the representation that a streaming portal sends.
+///
+/// A missing live time falls back to the real time. If both are missing it is zero, and interpreters ignore the counts.
+/// Only gamma and neutron detectors are included. Runs of zeros are expanded, at 4 bytes per channel.
 impl From<Sample> for RadiationSample {
     fn from(sample: Sample) -> Self {
         let longest = sample.detectors.iter().filter_map(|share| share.real_time_us).max();
@@ -459,7 +464,7 @@ impl From<Sample> for RadiationSample {
     }
 }
 
-/// Devices write local times into remarks beside the start time in UTC; the two must not be compared.
+/// Reports remarks that contain a local time. Such times must not be compared with the UTC start time.
 fn note_local_times(element: &Element<'_>, notes: &mut Notes) {
     for child in &element.children {
         if child.name == "Remark" && child.text.contains("Local") && child.text.contains("Time") {
@@ -475,7 +480,7 @@ fn note_local_times(element: &Element<'_>, notes: &mut Notes) {
     }
 }
 
-/// The place of an element, for errors.
+/// Returns the location of `element` for error messages.
 fn place(element: &Element<'_>, parent: &str) -> Place {
     Place {
         path: format!("{parent}/{}", element.name),

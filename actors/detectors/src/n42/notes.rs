@@ -1,13 +1,13 @@
-//! Findings of one document: the same deviation in a thousand spectra is one finding.
+//! Collects a document's findings, merging repeats of the same deviation into one finding.
 
 use std::collections::BTreeMap;
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
-/// The most different findings of one document; with those about its XML they fit into one piece of evidence.
+/// Maximum distinct findings per document. Leaves room for the XML parser's findings in the same piece of evidence.
 const NOTES_MAX: usize = 48;
 
-/// Collects findings, one for each code and field, with how often it was met.
+/// Collects one finding per code and field, with an occurrence count.
 pub(super) struct Notes {
     before: Vec<Finding>,
     notes: BTreeMap<(FindingCode, String), (String, usize)>,
@@ -21,7 +21,7 @@ impl Notes {
         }
     }
 
-    /// Notes a deviation; the detail is only made for the first of its kind.
+    /// Records a deviation. `detail` is called only for the first occurrence of each code and field.
     pub(super) fn add(&mut self, code: FindingCode, field: &str, detail: impl FnOnce() -> String) {
         if let Some((_, count)) = self.notes.get_mut(&(code, field.to_owned())) {
             *count += 1;

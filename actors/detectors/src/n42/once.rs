@@ -1,7 +1,7 @@
-//! Counts that a document states again: a sum beside its parts, or the same interval twice. Each count is kept once.
+//! Removes duplicated counts: repeated intervals, and sums that are reported along with their parts.
 //!
-//! Instruments add a detector that is the sum of the others, and a measurement that is the sum of all slices of a pass. Taken for
-//! more of the same they would double the time and the counts, and the same photons would speak twice.
+//! Some instruments add a virtual detector that sums the others, or a measurement that sums all slices of a pass.
+//! Treating these as independent data would double the duration and count the same photons twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,19 +11,20 @@ use super::notes::Notes;
 use super::samples::{Open, Share};
 use super::{DetectorKind, SampleClass};
 
-/// As a natural logarithm: counts that agree only by chance once in a thousand documents.
+/// Surprisal, in nats, above which matching counts alone indicate a duplicate. Corresponds to a chance match in about
+/// one document in a thousand.
 const SURE: f64 = 7.0;
-/// The same for counts of which something else says that they belong together.
+/// Surprisal threshold when other evidence also suggests a duplicate.
 const LIKELY: f64 = 4.0;
-/// The same for a detector that is called a sum.
+/// Surprisal threshold for a detector whose name suggests a sum.
 const NAMED: f64 = 1.0;
 
-/// Notes that something was stated more than once.
+/// Adds a finding that duplicated data was counted only once.
 pub(super) fn note(notes: &mut Notes, field: &str, detail: impl FnOnce() -> String) {
     notes.add(FindingCode::CountedOnce, field, detail);
 }
 
-/// Takes out what repeats or adds up other samples and detectors.
+/// Removes samples and detectors that duplicate or sum other samples and detectors.
 pub(super) fn drop_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     drop_copies(samples, notes);
     drop_exact_sums(samples, notes);
@@ -32,12 +33,12 @@ pub(super) fn drop_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     samples.retain(|sample| !sample.shares.is_empty());
 }
 
-/// How little the agreement of two counts can be chance: each other count near it would have been about as likely.
+/// Returns the surprisal, in nats, of an independent Poisson count matching `counts` exactly by chance.
 fn surprise(counts: u64) -> f64 {
     libm::log(1.0 + libm::sqrt(std::f64::consts::TAU * counts as f64))
 }
 
-/// Samples of one moment that say exactly the same, as where a record is copied into another.
+/// Removes samples with identical start times and data, which occur when one record is copied into another.
 fn drop_copies(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     let mut first: BTreeMap<(SampleClass, i64, Option<u64>, u64), usize> = BTreeMap::new();
     let mut copies = BTreeSet::new();
@@ -78,7 +79,8 @@ fn drop_copies(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     }
 }
 
-/// A sample with exactly the counts of all others of its class together, in as long a time.
+/// Removes a sample whose counts are exactly the sum of all other samples of its class, and whose duration matches
+/// their total.
 fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     let mut totals: BTreeMap<(SampleClass, DetectorKind, &str), u64> = BTreeMap::new();
     let mut times: BTreeMap<SampleClass, (u64, usize)> = BTreeMap::new();
@@ -100,7 +102,7 @@ fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
         };
         let sure: f64 = sample.shares.iter().map(|share| surprise(share.sample.counts)).sum();
         let (time, count) = times.get(&class).copied().unwrap_or_default();
-        // Without any times the counts have to tell it alone.
+        // Without durations, the counts are the only evidence, so use the stricter threshold.
         let (as_long, enough) = match sample.real_us() {
             Some(real) => (real.saturating_mul(2).abs_diff(time) <= time / 20, LIKELY),
             None => (time == 0, SURE),
@@ -115,17 +117,17 @@ fn drop_exact_sums(samples: &mut Vec<Open<'_>>, notes: &mut Notes) {
     }
 }
 
-/// When a sample was taken, milliseconds.
+/// Returns the sample's start and end time, in milliseconds.
 fn span(sample: &Open<'_>) -> Option<(i64, i64)> {
     let real_us = sample.real_us()?;
     let start = sample.interval.start_ms.filter(|_| sample.interval.own_start)?;
     Some((start, start.saturating_add(i64::try_from(real_us / 1_000).ok()?)))
 }
 
-/// A detector cannot count the same moment twice: a sample within which others of its detectors lie is their sum, or has them
-/// in it.
+/// Resolves samples whose time span contains other samples from the same detectors, and which therefore include their
+/// counts. Drops the enclosing sample if the parts cover at least half of it, and the parts otherwise.
 fn drop_sums_in_time(samples: &mut [Open<'_>], notes: &mut Notes) {
-    /// Looks at neighbours, for each sample. More are within one another only in documents that are not of this world.
+    /// Work budget, in neighbour comparisons per sample. Realistic documents stay below it.
     const STEPS: usize = 256;
     let mut spans: Vec<(i64, i64, usize)> = samples
         .iter()
@@ -145,7 +147,7 @@ fn drop_sums_in_time(samples: &mut [Open<'_>], notes: &mut Notes) {
             if steps == 0 {
                 return;
             }
-            // Start times may be whole seconds.
+            // Start times may be rounded to whole seconds.
             let inside = *other_end <= end + 1_000 && (other_end - other_start) * 5 <= length * 4;
             let same_class = samples
                 .get(*other)
@@ -207,17 +209,18 @@ fn same_detector(one: &Share<'_>, two: &Share<'_>) -> bool {
     one.sample.detector == two.sample.detector && one.sample.kind == two.sample.kind
 }
 
-/// What is known of a detector that may be the sum of all others of its kind.
+/// Evidence that a detector is the sum of all other detectors of its kind.
 #[derive(Debug, Clone, Default)]
 struct Suspect {
     exact: bool,
     sure: f64,
-    /// Twice its counts, and those of all detectors of its kind in the same samples.
+    /// Twice this detector's counts. For a true sum this equals `kind_total`, the counts of all detectors of its kind
+    /// in the same samples.
     twice: u64,
     all: u64,
-    /// The most others beside it.
+    /// The largest number of other detectors of the same kind in any one sample.
     others: usize,
-    /// It has spectra, and the others have none.
+    /// Whether this is the only detector of its kind that has spectra.
     only_spectra: bool,
 }
 
@@ -261,7 +264,7 @@ fn drop_sums_of_detectors(samples: &mut [Open<'_>], notes: &mut Notes) {
         }
         let lower = name.to_ascii_lowercase();
         let named = ["sum", "total", "combined"].iter().any(|word| lower.contains(word));
-        // Two detectors see alike, so one more count than chance must speak for a copy.
+        // Two real detectors have similar counts, so treating one as a copy of the other needs stronger evidence.
         let enough = match (suspect.others, named, suspect.only_spectra) {
             (1, false, false) => SURE + LIKELY,
             (1, ..) | (_, false, false) => SURE,
@@ -289,7 +292,7 @@ fn drop_sums_of_detectors(samples: &mut [Open<'_>], notes: &mut Notes) {
             gone.insert((*kind, name.clone()));
         }
     }
-    // Least and greatest rates are given as detectors beside the total.
+    // Some devices report minimum, maximum and average rates as extra detectors alongside the total.
     for (kind, name) in suspects.keys() {
         let lower = name.to_ascii_lowercase();
         let what = ["minimum", "maximum", "average"]

@@ -1,31 +1,31 @@
-//! Spectra as documents hold them: runs of zeros stay counted until somebody wants channels.
+//! Spectra whose runs of zeros stay run-length encoded, as in the document, until they are unpacked.
 //!
-//! A pass of a germanium portal is 3 MB of text and 17 million channels, nearly all of them empty. Whoever interprets it takes one
-//! sample after the other, so its channels need to be there for one sample at a time.
+//! A pass through a germanium portal is 3 MB of text but 17 million channels, nearly all empty. Interpreters process
+//! samples sequentially, so only one sample needs to be unpacked at a time.
 
 use portcullis_domain::reading::Spectrum;
 
 /// A spectrum of one detector.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PackedSpectrum {
-    /// Energy of the lower edge of channel i is the polynomial in i with these coefficients, keV; empty if the document gives
-    /// none.
+    /// Coefficients of the polynomial that maps a channel index to the energy of its lower edge, in keV. Empty if the
+    /// document has no calibration.
     pub calibration_kev: Vec<f64>,
     /// Counts of each channel.
     pub counts: PackedCounts,
 }
 
-/// Counts by channel. Two are equal if their channels are.
+/// Counts per channel. Equality compares the unpacked channels.
 #[derive(Debug, Clone, Default)]
 pub struct PackedCounts {
-    /// Counts; with `runs`, a zero is followed by how many zeros it stands for.
+    /// The counts. If `run_length_encoded`, each zero is followed by the length of its run.
     words: Vec<u32>,
     runs: bool,
     channels: usize,
 }
 
 impl PackedCounts {
-    /// Counts from their words: with `runs`, a zero is followed by how many zeros it stands for, which `channels` counts.
+    /// Copies the encoded `words`. `channels` is their length after expanding runs of zeros.
     pub(super) fn new(words: &[u32], runs: bool, channels: usize) -> Self {
         Self {
             words: words.to_vec(),
@@ -34,17 +34,17 @@ impl PackedCounts {
         }
     }
 
-    /// How many channels there are.
+    /// Returns the number of channels.
     pub fn len(&self) -> usize {
         self.channels
     }
 
-    /// Whether there is no channel.
+    /// Returns `true` if there are no channels.
     pub fn is_empty(&self) -> bool {
         self.channels == 0
     }
 
-    /// The counts of each channel.
+    /// Returns one count per channel, expanding runs of zeros.
     pub fn unpack(&self) -> Vec<u32> {
         if !self.runs {
             return self.words.clone();

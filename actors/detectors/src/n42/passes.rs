@@ -1,4 +1,5 @@
-//! Signs that a record holds more than one vehicle: pauses between its samples, several occupancies, or several items.
+//! Detects records that contain more than one vehicle, from pauses between samples, multiple occupancies or multiple
+//! items.
 
 use std::collections::BTreeSet;
 
@@ -8,22 +9,24 @@ use super::notes::Notes;
 use super::{RadiationRecord, Sample, SampleClass};
 use crate::xml::Element;
 
-/// A longer pause between two samples is reported, milliseconds. Start times are often whole seconds.
+/// Longer pauses between samples produce a finding. Allows for start times that are rounded to whole seconds.
 const PAUSE_REPORTED_MS: i64 = 2_000;
-/// A longer one ends a pass.
+/// A longer pause ends the pass.
 const PAUSE_MAX_MS: i64 = 60_000;
-/// A lane that is unoccupied for longer has another vehicle afterwards. The gap behind a tractor is shorter.
+/// If the lane is vacant for longer, the next occupancy is a new vehicle. The gap between tractor and trailer is
+/// shorter.
 const VACANT_MAX_MS: i64 = 5_000;
 
-/// The first sample after an interruption.
+/// An interruption in the sequence of samples.
 struct Break {
     sample: u32,
-    /// The times leave no doubt that another pass begins.
+    /// Whether the timestamps prove that a new pass begins here.
     certain: bool,
 }
 
 impl RadiationRecord {
-    /// How many passes its start times and occupancy flags show; at least 1. A doubtful interruption is a finding instead.
+    /// Returns the number of passes (at least 1), based on start times and occupancy flags. An ambiguous interruption
+    /// only produces a finding.
     pub fn passes(&self) -> usize {
         1 + breaks(&self.samples).iter().filter(|one| one.certain).count()
     }
@@ -80,7 +83,7 @@ fn breaks(samples: &[Sample]) -> Vec<Break> {
         let occupied = sample.occupied == Some(true);
         let returned = occupied && vacated;
         if pause > PAUSE_REPORTED_MS || returned || background_between {
-            // Unoccupied samples are no pass of their own.
+            // Unoccupied samples do not form a separate pass.
             let paused = pause > PAUSE_MAX_MS && sample.occupied != Some(false) && (was_occupied || !occupied);
             let vacant = returned && since(occupied_until) > VACANT_MAX_MS;
             breaks.push(Break {
@@ -96,7 +99,7 @@ fn breaks(samples: &[Sample]) -> Vec<Break> {
                 .max();
             let length = (sample.real_time_us.or(longest).unwrap_or(0) / 1_000).cast_signed();
             let end = match latest {
-                // Samples that inherit one start time follow each other.
+                // Samples that inherit the same start time are consecutive.
                 Some((same, end)) if same == start => end.saturating_add(length),
                 Some((_, end)) if timed => end.max(start.saturating_add(length)),
                 _ => start.saturating_add(length),
@@ -118,7 +121,7 @@ mod tests {
 
     use super::super::read;
 
-    /// Samples of one second: when each starts, and whether the lane is occupied.
+    /// Builds a document of one-second samples from `(start second, occupied)` pairs.
     fn record(samples: &[(u32, bool)], form_2006: bool, zone: Option<&str>, flags: bool) -> String {
         let sample = |&(second, occupied): &(u32, bool)| {
             let (start, flag) = match form_2006 {
@@ -149,7 +152,7 @@ mod tests {
         }
     }
 
-    /// The passes, and whether a finding doubts that there is only one.
+    /// Returns the number of passes, and whether a finding warns of multiple vehicles.
     fn judged(bytes: impl AsRef<[u8]>) -> (usize, bool) {
         let record = read(bytes.as_ref()).unwrap();
         let reported = record.findings.iter().any(|one| one.detail.contains("vehicles"));

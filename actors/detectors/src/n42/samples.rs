@@ -1,4 +1,4 @@
-//! Puts measurements together to samples: one interval, all detectors, everything counted once.
+//! Groups per-detector measurements into samples, one per interval, without double counting.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,50 +16,50 @@ use super::{
 };
 use crate::xml::Element;
 
-/// What identifies the interval of a measurement in its document.
+/// Identifies a measurement's interval within its document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
-    /// A sample number of the document.
+    /// The sample number given in the document.
     Number(u32),
-    /// The position of the element that holds everything of one interval.
+    /// The position of the element that contains all of the interval's data.
     Position(usize),
 }
 
-/// What is known about an interval as a whole.
+/// Metadata shared by all detectors in an interval.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Interval {
     pub(super) key: Key,
-    /// The position of the element around it, which is also known where the key is a sample number.
+    /// The position of the enclosing element. Set even if the key is a sample number.
     pub(super) position: usize,
     pub(super) class: SampleClass,
     pub(super) start_ms: Option<i64>,
     pub(super) local_start_ms: Option<i64>,
-    /// The start is said of this very interval, and not of a longer one around it.
+    /// Whether the start time is specific to this interval, rather than inherited from an enclosing one.
     pub(super) own_start: bool,
     pub(super) real_time_us: Option<u64>,
     pub(super) occupied: Option<bool>,
-    /// The document says that everything under this key was counted in the same interval. Otherwise devices may have given one
-    /// number, or none, to several.
+    /// Whether the document guarantees that all data with this key covers the same interval. If not, the device may
+    /// have reused or omitted sample numbers.
     pub(super) certain: bool,
 }
 
-/// What one detector counted over one interval, and how its document writes that.
+/// One detector's counts over one interval, with the source details needed to detect duplicates.
 #[derive(Debug, Clone)]
 pub(super) struct Share<'e> {
     pub(super) sample: DetectorSample,
-    /// The text of its channels; empty if it measured no spectrum.
+    /// The raw channel data. Empty if there is no spectrum.
     pub(super) channels_text: &'e str,
-    /// How many channels it has, 0 without a spectrum.
+    /// The number of channels, or 0 if there is no spectrum.
     pub(super) channels: usize,
-    /// Lower edge of the first channel and upper edge of the last, keV, if they are known.
+    /// Lower edge of the first channel and upper edge of the last, in keV, if known.
     pub(super) range_kev: Option<(f64, f64)>,
     pub(super) start_ms: Option<i64>,
-    /// Its gross counts as they are stated; none for a spectrum.
+    /// Gross counts as given in the document. `None` for a spectrum.
     pub(super) gross: Option<Gross>,
 }
 
 impl<'e> Share<'e> {
-    /// Counts without a spectrum.
+    /// Creates an entry from gross counts, with no spectrum.
     pub(super) fn gross(
         detector: String,
         kind: DetectorKind,
@@ -86,7 +86,7 @@ impl<'e> Share<'e> {
         }
     }
 
-    /// Takes in the counts of further energy windows of the same interval, if `other` has such.
+    /// Merges `other` if it has additional energy windows for the same interval. Returns whether it was merged.
     fn absorb(&mut self, other: &Self) -> bool {
         let (Some(gross), Some(more)) = (&mut self.gross, &other.gross) else {
             return false;
@@ -99,8 +99,8 @@ impl<'e> Share<'e> {
         absorbed
     }
 
-    /// Whether both say the same exposure, though the document does not say that their intervals are one: spectra on another
-    /// energy scale, a sum beside its spectrum, or the very same channels again.
+    /// Returns whether both entries describe the same exposure: spectra on different energy scales, a spectrum and its
+    /// total, or identical channels. Used when the interval key may not be unique.
     fn repeats(&self, other: &Self) -> bool {
         let differ = |a: Option<i64>, b: Option<i64>| a.zip(b).is_some_and(|(a, b)| a != b);
         let (one, two) = (&self.sample, &other.sample);
@@ -117,7 +117,7 @@ impl<'e> Share<'e> {
         same_text || self.channels != other.channels || self.scale_differs(other)
     }
 
-    /// By more than detectors drift.
+    /// Returns whether the energy ranges differ by more than detector drift can explain.
     fn scale_differs(&self, other: &Self) -> bool {
         const DRIFT: f64 = 0.05;
         match (self.range_kev, other.range_kev) {
@@ -126,23 +126,23 @@ impl<'e> Share<'e> {
         }
     }
 
-    /// Which of several statements of one exposure to keep: a spectrum before its sum, one of the whole range before a part of
-    /// it, and the finer one.
+    /// Ranks duplicates of one exposure; the highest is kept. Prefers a spectrum to gross counts, then wider energy
+    /// coverage, then finer channels.
     fn worth(&self) -> (bool, u32, usize) {
-        /// What interpreters look at, keV.
+        /// The energy range that interpreters use.
         const RANGE: (f64, f64) = (45.0, 2_900.0);
         let Some((low, high)) = self.range_kev else {
             return (self.channels > 0, 0, self.channels);
         };
         let seen = high.min(RANGE.1) - low.max(RANGE.0);
-        // In tenths, so that a few keV at an end do not decide.
+        // Round to tenths, so that a few keV at either end do not change the ranking.
         let covered = (10.0 * seen / (RANGE.1 - RANGE.0)).round().max(0.0) as u32;
         let within = self.channels as f64 * (seen / (high - low)).clamp(0.0, 1.0);
         (self.channels > 0, covered, within as usize)
     }
 }
 
-/// A sample while its document is read.
+/// A sample that is still being assembled.
 #[derive(Debug)]
 pub(super) struct Open<'e> {
     pub(super) number: u32,
@@ -151,14 +151,14 @@ pub(super) struct Open<'e> {
 }
 
 impl Open<'_> {
-    /// Its length, microseconds.
+    /// Returns the sample's duration in microseconds.
     pub(super) fn real_us(&self) -> Option<u64> {
         let of_shares = || self.shares.iter().filter_map(|share| share.sample.real_time_us).max();
         self.interval.real_time_us.or_else(of_shares)
     }
 }
 
-/// Samples and detectors of a document while it is read.
+/// Accumulates samples and detectors while a document is parsed.
 pub(super) struct Samples<'e> {
     spectra: Spectra,
     samples: Vec<Open<'e>>,
@@ -168,14 +168,14 @@ pub(super) struct Samples<'e> {
     names: BTreeMap<String, usize>,
     declared: BTreeSet<String>,
     heard: BTreeSet<String>,
-    /// What is said anywhere about each gamma detector: devices may say it in the first sample only.
+    /// Gamma detector descriptions merged from the whole document, because a device may give them only in the first
+    /// sample.
     descriptions: BTreeMap<String, DetectorDescription>,
     channels_left: usize,
-    /// The counts of the spectrum that was read last; kept for its room.
+    /// The counts of the most recently parsed spectrum. Retained to reuse the allocation.
     words: Vec<u32>,
 }
 
-/// A spectrum as it was read.
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) counts: u64,
@@ -201,7 +201,7 @@ impl<'e> Samples<'e> {
         }
     }
 
-    /// A detector that the document declares.
+    /// Registers a detector that the document declares.
     pub(super) fn declare(&mut self, element: &Element<'_>, detector: DetectorInfo) -> Result<(), N42Error> {
         self.declared.insert(detector.name.clone());
         self.know(element, detector)
@@ -210,7 +210,7 @@ impl<'e> Samples<'e> {
     fn know(&mut self, element: &Element<'_>, detector: DetectorInfo) -> Result<(), N42Error> {
         let known = self.names.get(&detector.name).copied();
         if let Some(known) = known.and_then(|at| self.detectors.get_mut(at)) {
-            // Status lists of 2006 name detectors without saying what they count: their data does.
+            // Status lists in the 2006 edition omit the detector kind, so take it from the detector's data.
             if known.kind == DetectorKind::Other {
                 known.kind = detector.kind;
             }
@@ -230,7 +230,7 @@ impl<'e> Samples<'e> {
         Ok(())
     }
 
-    /// Adds to what is known of a gamma detector.
+    /// Fills in missing fields of a gamma detector's description from `update`.
     pub(super) fn describe(&mut self, detector: &str, more: DetectorDescription) {
         if more != DetectorDescription::default() {
             let known = self.descriptions.entry(detector.to_owned()).or_default();
@@ -238,26 +238,27 @@ impl<'e> Samples<'e> {
         }
     }
 
-    /// What a declared detector counts.
+    /// Returns the kind of `detector`, if it is registered as a gamma or neutron detector.
     pub(super) fn kind_of(&self, detector: &str) -> Option<DetectorKind> {
         let info = self.detectors.get(*self.names.get(detector)?)?;
         (info.kind != DetectorKind::Other).then_some(info.kind)
     }
 
-    /// The only declared detector of a kind, which counts that name none must come from.
+    /// Returns the name of the detector of `kind`, if there is exactly one. Counts without a detector reference are
+    /// attributed to it.
     pub(super) fn only(&self, kind: DetectorKind) -> Option<&str> {
         let mut of_kind = self.detectors.iter().filter(|detector| detector.kind == kind);
         let only = of_kind.next()?;
         of_kind.next().is_none().then_some(only.name.as_str())
     }
 
-    /// Whether anything was counted over intervals of this class.
+    /// Returns whether any sample has this class.
     pub(super) fn has(&self, class: SampleClass) -> bool {
         self.samples.iter().any(|sample| sample.interval.class == class)
     }
 
-    /// Reads the counts of a spectrum. Some devices write the same exposure on several scales one after the other into one list;
-    /// `scales` says how many there are, and the first is taken.
+    /// Parses the counts of a spectrum. Some devices concatenate the same exposure on `scale_count` energy scales into
+    /// one list. Only the first is used.
     pub(super) fn spectrum(
         &mut self,
         data: &Element<'_>,
@@ -339,7 +340,7 @@ impl<'e> Samples<'e> {
         })
     }
 
-    /// Adds one detector's share of an interval.
+    /// Adds one detector's entry to the sample for `interval`, creating the sample if necessary.
     pub(super) fn add(
         &mut self,
         element: &Element<'_>,
@@ -416,7 +417,7 @@ impl<'e> Samples<'e> {
         Ok(())
     }
 
-    /// Closes the gaps in numbers that are positions.
+    /// Renumbers position-keyed samples to close the gaps left by removed samples.
     fn renumber(&mut self) {
         for (number, sample) in (1..).zip(&mut self.samples) {
             if matches!(sample.interval.key, Key::Position(_)) {
@@ -425,7 +426,8 @@ impl<'e> Samples<'e> {
         }
     }
 
-    /// Gives each gamma count what the document says about its detector, or else what the detector's name says.
+    /// Completes each gamma entry's description from the rest of the document, falling back to hints in the detector's
+    /// name.
     fn complete_descriptions(&mut self) {
         for share in self.samples.iter_mut().flat_map(|sample| &mut sample.shares) {
             let counts = &mut share.sample;
@@ -442,7 +444,7 @@ impl<'e> Samples<'e> {
         }
     }
 
-    /// Ends the reading: findings that only the whole document shows.
+    /// Merges and deduplicates the samples, runs the whole-document checks, and returns the detectors and samples.
     pub(super) fn finish(mut self, notes: &mut Notes) -> (Vec<DetectorInfo>, Vec<Sample>) {
         let before = self.samples.len();
         join::join_parts(&mut self.samples);
@@ -523,7 +525,7 @@ impl<'e> Samples<'e> {
     }
 }
 
-/// The text of the channels: some devices put it into an element of its own.
+/// Returns the raw channel data, which some devices wrap in a `Data` child element.
 pub(super) fn channel_text<'e>(data: &'e Element<'_>) -> &'e str {
     match data.child("Data") {
         Some(inner) if data.trimmed().is_empty() => &inner.text,

@@ -1,7 +1,9 @@
-//! Holds a record against the element lists of both editions, so that no counts, time or calibration is skipped silently.
+//! Checks a record against the known elements of its edition, so that no counts, times or calibrations are skipped
+//! silently.
 //!
-//! Each element is used, harmless or reported. An element that the lists do not have is reported if it stands in a measurement or a
-//! calibration, or has counts or a calibration in it. So is the repeat of an element of which only one is read.
+//! Each element is used, known to be irrelevant, or reported. An unknown element is reported if it appears inside a
+//! measurement or calibration, or contains counts or a calibration. Repeats of an element that is read only once are
+//! also reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,40 +14,40 @@ use super::values::shortened;
 use super::{Form, form_2006, form_2012};
 use crate::xml::Element;
 
-/// Elements are reported by name up to this number, and together beyond it.
+/// Maximum number of element names that get their own finding. Further names share one finding.
 const NAMED_MAX: usize = 8;
 
-/// What the reader does with an element.
+/// How the parser handles an element.
 #[derive(Debug, Clone, Copy)]
 enum Role {
-    /// Reads one of the row's names.
+    /// Only one element that matches the row is read.
     One(&'static Scope),
-    /// Reads each.
+    /// Every occurrence is read.
     Each(&'static Scope),
-    /// Reads one for each id, or for each type where there is no id.
+    /// One element is read per id, or per type if there is no id.
     Calibration(&'static Scope),
-    /// Skips it with all that is in it: it has no bearing on counts, their times or their energies.
+    /// Skipped with its descendants, because it does not affect counts, times or energies.
     Harmless,
-    /// Skips it, although it has.
+    /// Skipped, but reported because it may affect counts, times or energies.
     Unused,
 }
 
 use Role::{Calibration, Each, Harmless, One, Unused};
 
-/// The elements that may stand in an element.
+/// The children allowed in an element.
 #[derive(Debug)]
 struct Scope {
     rows: &'static [(&'static [&'static str], Role)],
     unknown: Unknown,
 }
 
-/// What becomes of an element that a scope does not list.
+/// How to handle an element that its scope does not list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Unknown {
     Reported,
-    /// Reported only if it has counts or a calibration in it.
+    /// Report the element only if it contains counts or a calibration.
     Searched,
-    /// The reader takes it for another level of the same scope if it has elements in it.
+    /// If the element has children, treat it as a nested level of the same scope, as the parser does.
     Entered,
 }
 
@@ -56,9 +58,9 @@ const fn strict(rows: &'static [(&'static [&'static str], Role)]) -> Scope {
     }
 }
 
-/// Harmless wherever they stand; records within records are checked on their own.
+/// Elements that are allowed in any scope. Nested records are checked separately.
 const ANYWHERE: [&str; 3] = ["Remark", "RadInstrumentData", "N42InstrumentData"];
-/// What makes an unknown element worth reporting outside measurements.
+/// Outside measurements, an unknown element is reported only if it is or contains one of these.
 const DATA: [&str; 8] = [
     "ChannelData",
     "CountData",
@@ -264,7 +266,7 @@ static CURVE_2006: Scope = strict(&[
 static POINT_2006: Scope = strict(&[(&["X"], One(&VALUE)), (&["Y"], One(&VALUE))]);
 static DEVIATIONS_2006: Scope = strict(&[(&["Deviation"], Each(&VALUE))]);
 
-/// Reports what the reader of this edition leaves out of these records.
+/// Reports the elements of `records` that the parser for `form` does not use.
 pub(super) fn report_unused(form: Form, records: &[&Element<'_>], notes: &mut Notes) {
     let mut audit = Audit {
         form,
@@ -291,7 +293,7 @@ struct Audit<'e, 'a, 'n> {
 
 impl<'e, 'a> Audit<'e, 'a, '_> {
     fn check(&mut self, parent: &'e Element<'a>, scope: &Scope) {
-        // Rows, and types of calibration, of which one element was met.
+        // The (row, calibration type) pairs that have already matched a child.
         let mut met: BTreeSet<(usize, String)> = BTreeSet::new();
         for child in parent.children.iter().filter(|child| !ANYWHERE.contains(&child.name)) {
             let mut rows = scope.rows.iter().enumerate();
@@ -339,7 +341,8 @@ impl<'e, 'a> Audit<'e, 'a, '_> {
         }
     }
 
-    /// Why a calibration is not used, if it is not. `first` says whether it is the first of its type in its spectrum.
+    /// Returns `Err` with the reason if the parser ignores `calibration`. `is_first` returns whether it is the first of
+    /// its type in its spectrum.
     fn check_calibration(
         &mut self,
         calibration: &'e Element<'a>,
@@ -389,7 +392,8 @@ fn has_data(element: &Element<'_>) -> bool {
     !ANYWHERE.contains(&element.name) && (DATA.contains(&element.name) || element.children.iter().any(has_data))
 }
 
-/// Whether two elements have the same values. The work is bounded by the size of the second.
+/// Returns whether two elements have the same names and values, recursively. The work is bounded by the size of
+/// `right`.
 fn same(one: &Element<'_>, two: &Element<'_>) -> bool {
     one.name == two.name
         && one.text.len() <= 2 * two.text.len() + 64

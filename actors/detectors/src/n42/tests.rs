@@ -1,4 +1,5 @@
-//! Real files with their published figures, the deviations one by one, and hostile input.
+//! N42 parser tests: real files checked against published values, individual deviations from the standard, and
+//! malicious input.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -108,7 +109,7 @@ fn the_background_and_the_barium_source_have_their_published_figures() {
             sample.detectors.iter().filter_map(|d| d.live_time_us).min(),
             Some(live_min)
         );
-        assert_eq!(sample.class, SampleClass::Foreground, "software calls both an item");
+        assert_eq!(sample.class, SampleClass::Foreground, "both files are labelled Item");
         let codes = codes(&record);
         assert!(codes.contains(&FindingCode::OccupancyUnusable), "{file}");
         assert!(codes.contains(&FindingCode::TimesMixed), "{file}");
@@ -193,7 +194,7 @@ fn a_real_file_cut_anywhere_is_refused_with_the_place_where_it_ends() {
     }
 }
 
-/// A document of 2006 with one spectrum.
+/// Wraps `spectrum` in a 2006-edition document.
 fn form_2006(spectrum: &str) -> String {
     format!(
         "<?xml version='1.0'?><N42InstrumentData xmlns='http://physics.nist.gov/Divisions/Div846/Gp4/ANSIN4242/2005/ANSIN4242'>\
@@ -202,7 +203,7 @@ fn form_2006(spectrum: &str) -> String {
     )
 }
 
-/// A document of 2012 with this in its root.
+/// Wraps `content` in the root element of a 2012-edition document.
 fn form_2012(content: &str) -> String {
     format!(
         "<?xml version='1.0'?><RadInstrumentData n42DocUUID='x' xmlns='http://physics.nist.gov/N42/2011/N42'>{content}</RadInstrumentData>"
@@ -265,7 +266,7 @@ const PARTS: &str = "<RadDetectorInformation id='g'><RadDetectorCategoryCode>Gam
     <EnergyCalibration id='wide'><CoefficientValues>0 180 0</CoefficientValues></EnergyCalibration>\
     <EnergyCalibration id='part'><CoefficientValues>0 10 0</CoefficientValues></EnergyCalibration>";
 
-/// Fifty channels with this many counts each.
+/// Returns channel data for 50 channels with `counts` in each.
 fn flat(counts: u32) -> String {
     format!("{counts} ").repeat(50)
 }
@@ -282,7 +283,7 @@ fn gross_2012(detector: &str, counts: u64) -> String {
     format!("<GrossCounts radDetectorInformationReference='{detector}'><CountData>{counts}</CountData></GrossCounts>")
 }
 
-/// A measurement of so many seconds that began so many seconds after midnight.
+/// Builds a measurement that begins `start` seconds after midnight and lasts for `seconds`.
 fn measurement(class: &str, start: u32, seconds: u32, content: &str) -> String {
     let clock = format!("{:02}:{:02}:{:02}", start / 3600, start / 60 % 60, start % 60);
     format!(
@@ -305,7 +306,7 @@ fn one_exposure_on_several_energy_scales_is_one_sample_of_the_fullest() {
         codes(&record),
         BTreeSet::from([FindingCode::CountedOnce, FindingCode::LiveTimeMissing])
     );
-    // The same in the form of 2006, where nothing says that the intervals are one.
+    // Repeat with the 2006 edition, which does not mark the spectra as sharing an interval.
     let spectrum = |width: u32, counts| {
         format!(
             "<Spectrum Detector='A'><RealTime>PT1S</RealTime><LiveTime>PT1S</LiveTime><Calibration><Equation>\
@@ -339,9 +340,9 @@ fn a_sum_beside_its_parts_is_not_counted_again() {
     assert_eq!(
         gammas(&(measurement("Foreground", 0, 10, &whole) + &parts)),
         wanted,
-        "the sum first"
+        "sum precedes its parts"
     );
-    // Without times only the counts tell.
+    // Without start times, the sum is recognised from its counts.
     let untimed = |text: &str| {
         text.replace("<StartDateTime>", "<Remark>")
             .replace("</StartDateTime>", "</Remark>")
@@ -353,13 +354,13 @@ fn a_sum_beside_its_parts_is_not_counted_again() {
         ))),
         wanted
     );
-    // Rounded on the way, but over the same time.
+    // A sum with a rounding error is recognised because it covers the same time span.
     let near = spectrum_2012("g", "c", slices.iter().sum::<u32>() + 1);
     assert_eq!(
         gammas(&(parts.clone() + &measurement("Foreground", 0, 10, &near))),
         wanted
     );
-    // Another class, another detector or another time is more and not the same.
+    // A sample with a different class, detector or time is new data, not a duplicate.
     let background = measurement("Background", 0, 10, &whole);
     assert_eq!(gammas(&(parts.clone() + &background)).len(), 11);
     let later = measurement("Foreground", 100, 10, &whole).replace("PT10S", "PT12S");
@@ -391,7 +392,7 @@ fn a_detector_that_is_the_sum_of_the_others_is_not_counted_again() {
     assert!(record.samples.iter().all(|sample| sample.detectors.len() == 4));
     assert_eq!(gamma(&record.samples[0]), 50 * 46);
     assert!(codes(&record).contains(&FindingCode::CountedOnce));
-    // A fifth detector that sees about as much as all others is one.
+    // A fifth detector whose counts only approximate the sum is treated as real.
     let fifth = read(|start| 4 * start + 45);
     assert!(fifth.samples.iter().all(|sample| sample.detectors.len() == 5));
 }
@@ -404,7 +405,7 @@ fn records_in_records_and_after_each_other_are_read_as_one() {
         "{PARTS}{outer}<RadInstrumentData>{inner}<RadInstrumentData/></RadInstrumentData>"
     ));
     let joined = form_2012(&format!("{PARTS}{outer}")) + "\r\n\u{feff}" + &form_2012(&format!("{PARTS}{inner}"));
-    // A copy of what was read already is no other measurement.
+    // A copy of an earlier measurement does not add a sample.
     let copied = form_2012(&format!(
         "{PARTS}{outer}{inner}<Extension><RadInstrumentData>{outer}</RadInstrumentData></Extension>"
     ));
@@ -437,7 +438,7 @@ fn what_software_derived_is_used_only_where_nothing_was_measured() {
         FindingCode::CountedOnce,
         FindingCode::ElementMisplaced
     ])));
-    // Several results for one interval are one exposure.
+    // Derived results for the same interval count as one exposure.
     let alone = read(derived("Foreground", 4) + &derived("Foreground", 3));
     assert_eq!(alone.samples.iter().map(gamma).collect::<Vec<_>>(), [200]);
 }

@@ -1,18 +1,18 @@
-//! Durations and times as N42.42 writes them.
+//! Parses N42.42 durations and timestamps.
 
 use chrono::NaiveDate;
 
-/// A length of time as it is written.
+/// A parsed duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Duration {
     /// Microseconds.
     pub(super) us: u64,
-    /// It has the form of an `xs:duration`, as the standard wants.
+    /// Whether the text was a valid `xs:duration`, as the standard requires.
     pub(super) proper: bool,
 }
 
-/// An `xs:duration` of days and smaller units; years and months have no fixed length. Also plain seconds (`1`, `0.25 s`), clock time
-/// (`00:01:30`) and decimal commas, which are not proper.
+/// Parses an `xs:duration` of days and smaller units (years and months have no fixed length). Also accepts non-standard
+/// forms: plain seconds (`1`, `0.25 s`), clock time (`00:01:30`) and decimal commas.
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let standard = duration_us(text);
     let proper = |us| Duration { us, proper: true };
@@ -27,7 +27,7 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
     })
 }
 
-/// Seconds without any form, perhaps with their unit, or hours, minutes and seconds.
+/// Parses plain seconds with an optional unit, or `HH:MM:SS`, into microseconds.
 fn seconds_us(text: &str) -> Option<u64> {
     const SECOND: u64 = 1_000_000;
     let number = ["SECONDS", "SEC", "S"].iter().find_map(|unit| text.strip_suffix(unit));
@@ -42,7 +42,7 @@ fn seconds_us(text: &str) -> Option<u64> {
     }
 }
 
-/// An `xs:duration` in microseconds.
+/// Parses an `xs:duration` into microseconds.
 fn duration_us(text: &str) -> Result<u64, String> {
     const SECOND: u64 = 1_000_000;
     let why = |what: &str| {
@@ -96,7 +96,7 @@ fn duration_us(text: &str) -> Result<u64, String> {
     if any { Ok(total) } else { why("it has no number") }
 }
 
-/// `number` (digits with an optional fraction) times `scale`, rounded half up.
+/// Parses the decimal `number` and multiplies it by `scale`, rounding half up.
 fn scaled(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if whole.is_empty() && fraction.is_empty() {
@@ -106,7 +106,7 @@ fn scaled(number: &str, scale: u64) -> Option<u64> {
     if !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    // Twelve digits are far below a microsecond of a day; more would overflow.
+    // Twelve fractional digits give sub-microsecond precision even for days. More could overflow.
     let fraction = fraction.get(..fraction.len().min(12))?;
     let places = 10_u128.pow(u32::try_from(fraction.len()).ok()?);
     let digits: u128 = if fraction.is_empty() { 0 } else { fraction.parse().ok()? };
@@ -114,8 +114,8 @@ fn scaled(number: &str, scale: u64) -> Option<u64> {
     whole.checked_mul(scale)?.checked_add(u64::try_from(part).ok()?)
 }
 
-/// An `xs:dateTime` with a zone, in milliseconds since 1970 UTC; a space may stand for its `T`. Without a zone the instant is
-/// unknown.
+/// Parses an `xs:dateTime` into milliseconds since 1970 UTC. Accepts a space in place of the `T`. Returns `None` if
+/// there is no time zone.
 pub(super) fn time_ms(text: &str) -> Result<Option<i64>, String> {
     let bad = || format!("{:?} is not a time such as 2010-01-24T00:08:24.078Z", shortened(text));
     let (date, time) = text.split_once(['T', 't', ' ']).ok_or_else(bad)?;
@@ -177,7 +177,7 @@ fn two_digits(text: &str, high: i64) -> Option<i64> {
     text.parse().ok().filter(|value| *value <= high)
 }
 
-/// What a message shows of a text that could be long.
+/// Truncates `text` for quoting in a message.
 pub(super) fn shortened(text: &str) -> String {
     text.chars().take(40).collect()
 }

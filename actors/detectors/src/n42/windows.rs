@@ -1,4 +1,4 @@
-//! Gross counts: one number for an interval, or one for each of several energy windows, which may overlap.
+//! Parses gross counts: either one total per interval, or one count per energy window. Windows may overlap.
 
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{EnergyWindow, WINDOWS_MAX};
@@ -9,21 +9,22 @@ use super::values::shortened;
 use super::{DetectorKind, once};
 use crate::xml::Element;
 
-/// The most values of one `CountData`.
+/// Maximum number of values in one `CountData` element.
 const VALUES_MAX: usize = 1024;
 
-/// Energy windows, keV, in the order of their counts.
+/// The `(start, end)` of each energy window in keV, in the same order as the counts.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Windows(Vec<(f64, f64)>);
 
 impl Windows {
-    /// Reads an `EnergyWindows` of 2012; none if it does not list an end for each start.
+    /// Parses a 2012 `EnergyWindows` element. Returns `None` unless every start has a higher end.
     pub(super) fn of_2012(element: &Element<'_>) -> Option<Self> {
         let list = |name| energies(element.text_at(&[name])?, None);
         Self::new(list("WindowStartEnergyValues")?, list("WindowEndEnergyValues")?)
     }
 
-    /// The window of gross counts of 2006, from elements or attributes: none if there is none, `Some(None)` if it is unusable.
+    /// Parses the windows of a 2006 gross counts element, from its children or attributes. Returns `None` if they are
+    /// absent, and `Some(None)` if they are invalid.
     pub(super) fn of_2006(counts: &Element<'_>) -> Option<Option<Self>> {
         let list = |name| match counts.child(name) {
             Some(edge) => Some(energies(&edge.text, edge.attribute("Units"))),
@@ -40,7 +41,7 @@ impl Windows {
     }
 }
 
-/// A list of energies in keV; none in a unit that is no energy.
+/// Parses a list of energies and converts them to keV. Returns `None` for an unknown unit or an invalid number.
 fn energies(text: &str, unit: Option<&str>) -> Option<Vec<f64>> {
     let kev = match unit.map(str::to_ascii_lowercase).as_deref() {
         None | Some("" | "kev") => 1.0,
@@ -78,12 +79,13 @@ impl Gross {
         }
     }
 
-    /// Whether it tells counts apart by energy.
+    /// Returns whether the counts are split into energy windows.
     pub(super) fn has_windows(&self) -> bool {
         !self.ranged.is_empty() || !self.unranged.is_empty()
     }
 
-    /// Takes in another statement about the same interval, if it adds other windows, or their total.
+    /// Merges `other`, which covers the same interval, if it only adds new windows or a missing total. Returns whether
+    /// it was merged.
     pub(super) fn absorb(&mut self, other: &Self) -> bool {
         let known = |new: &Ranged| {
             self.ranged
@@ -102,7 +104,7 @@ impl Gross {
         fits
     }
 
-    /// All counts, none of them twice, and the windows to pass on.
+    /// Returns the total without double counting, and the windows to include in the reading.
     pub(super) fn resolved(&self) -> (u64, Vec<EnergyWindow>) {
         let sum = |windows: &[Ranged]| windows.iter().map(|window| window.counts).sum::<u64>();
         let widest = disjoint(&self.ranged, |window| window.end - window.start);
@@ -118,7 +120,7 @@ impl Gross {
                 .map(|one| window(Some((one.start, one.end)), one.counts))
                 .collect(),
         };
-        // A reading carries fewer windows than a document may have: neighbours are merged.
+        // A reading allows fewer windows than a document, so merge adjacent windows if necessary.
         let merged = windows.chunks(windows.len().div_ceil(WINDOWS_MAX).max(1)).map(|group| {
             let edges = || Some((group.first()?.range_kev?.0, group.last()?.range_kev?.1));
             window(edges(), group.iter().map(|window| window.counts).sum())
@@ -127,12 +129,13 @@ impl Gross {
     }
 }
 
-/// The windows without overlap that are worth the most together, lowest first (weighted interval scheduling).
+/// Returns the non-overlapping subset with the highest total `weight`, in ascending energy order (weighted interval
+/// scheduling).
 fn disjoint(windows: &[Ranged], worth: impl Fn(&Ranged) -> f64) -> Vec<Ranged> {
     let mut windows = windows.to_vec();
     windows.sort_by(|a, b| a.end.total_cmp(&b.end).then(b.start.total_cmp(&a.start)));
     let below = |window: &Ranged| windows.partition_point(|other| other.end <= window.start);
-    // The best worth of the first n windows, for each n.
+    // `best[n]` is the highest total weight achievable with the first `n` windows.
     let mut best = vec![0.0_f64];
     for window in &windows {
         let with = best.get(below(window)).copied().unwrap_or(0.0) + worth(window);
@@ -152,7 +155,8 @@ fn disjoint(windows: &[Ranged], worth: impl Fn(&Ranged) -> f64) -> Vec<Ranged> {
     chosen
 }
 
-/// The counts of a `CountData`. `windows` are those it refers to, if it refers to any; `time_us` is for a device that gives a rate.
+/// Parses the text of a `CountData` element. `windows` is `None` if the element refers to no windows, and `Some(None)`
+/// if they are undefined or invalid. `time_us` converts a rate to counts.
 pub(super) fn counts(
     text: &str,
     kind: DetectorKind,
@@ -189,7 +193,7 @@ pub(super) fn counts(
     if read.len == 1 {
         return Ok(Gross::of_total(read.total));
     }
-    // Neutrons are not counted by energy, but in several tubes.
+    // Multiple neutron values are per tube, not per energy window.
     if kind == DetectorKind::Neutron && windows.is_none() {
         once::note(notes, "CountData", || {
             format!("{} per-tube values were summed", read.len)
@@ -256,7 +260,7 @@ mod tests {
         assert_eq!(
             of("300 250", DetectorKind::Gamma, Some(Some(&parts))),
             Ok(300),
-            "one for each"
+            "ranges are ignored unless there is one value per window"
         );
     }
 

@@ -1,4 +1,4 @@
-//! The check of one unloaded package: what was found in it, and how much of each other substance would have been.
+//! NQR check of one unloaded package. Reports the substances found, and detection limits for the others.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -10,57 +10,57 @@ use super::line_table::LineTable;
 use super::search::{Searches, Seen};
 use super::view::view;
 
-/// A limit above this says nothing about a package, kilograms.
+/// A higher detection limit is meaningless for a package, so the substance is reported as not checked.
 const LIMIT_MAX_KG: f64 = 100.0;
 
-/// The result for one package. It says nothing about the rest of the load.
+/// The result for one package. It does not apply to the rest of the load.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Check {
-    /// Every substance of the table, in its order.
+    /// One result per substance, in line table order.
     pub substances: Vec<SubstanceResult>,
-    /// What limited the view, such as metal; each code once.
+    /// Conditions that limited the measurement, such as metal. At most one finding per code.
     pub findings: Vec<Finding>,
 }
 
 /// The result for one substance.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SubstanceResult {
-    /// Its name in the table.
+    /// The substance's name in the line table.
     pub name: String,
-    /// None for a benign substance.
+    /// The threat family, or `None` for a benign substance.
     pub family: Option<ThreatFamily>,
-    /// The declared goods contain it lawfully.
+    /// Whether the declared goods lawfully contain the substance.
     pub declared: bool,
-    /// The most telling result of its lines.
+    /// The most informative result among the substance's resonance lines.
     pub detection: Detection,
 }
 
-/// What the readings say about a substance.
+/// The outcome of searching the readings for a substance.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Detection {
-    /// One of its lines was found.
+    /// A resonance line of the substance was detected.
     Found {
-        /// Where, hertz.
+        /// The frequency of the line, in hertz.
         hertz: f64,
-        /// Exponential with mean 1 in noise alone.
+        /// The detection statistic. In pure noise it is exponentially distributed with mean 1.
         score: f64,
     },
-    /// A line was searched in full, and is absent.
+    /// A line's frequency window was searched and contained no signal.
     NotFound {
-        /// The mass that would have been found nine times in ten, by the coil's calibration; kilograms.
+        /// The mass detectable with 90 % probability, in kilograms, based on the coil's calibration.
         limit_kg: f64,
     },
-    /// The signal of another substance covers its line.
+    /// Another substance's signal masks the line.
     Masked {
-        /// That substance.
+        /// The name of the masking substance.
         by: String,
     },
-    /// No usable reading covered a line of it.
+    /// No usable reading covered any of the substance's lines.
     NotChecked,
 }
 
 impl Check {
-    /// Searches the readings of one package, one for each carrier.
+    /// Searches the readings of one package. There is one reading per carrier frequency.
     pub fn of(readings: &[NqrWaveform], table: &LineTable, manifest: &Manifest) -> Self {
         let mut substances: Vec<SubstanceResult> = table
             .substances
@@ -114,7 +114,7 @@ impl Check {
         Self { substances, findings }
     }
 
-    /// What it comes to; never [`NqrStatus::Ordered`].
+    /// Returns the overall status, which is never [`NqrStatus::Ordered`].
     pub fn verdict(&self) -> NqrStatus {
         let mut threats = self.substances.iter().filter(|one| one.family.is_some());
         if self.alarms().next().is_some() {
@@ -126,7 +126,7 @@ impl Check {
         }
     }
 
-    /// The threats that were found and that the declared goods do not explain.
+    /// Returns the detected threats that the declared goods do not explain.
     pub fn alarms(&self) -> impl Iterator<Item = &SubstanceResult> {
         let found = |one: &&SubstanceResult| matches!(one.detection, Detection::Found { .. });
         let threats = self.substances.iter().filter(|one| one.family.is_some());
@@ -135,7 +135,7 @@ impl Check {
 }
 
 impl Detection {
-    /// Higher is more telling.
+    /// Returns a sort key. More informative results rank higher.
     fn rank(&self) -> (u8, f64) {
         match self {
             Self::Found { score, .. } => (3, *score),

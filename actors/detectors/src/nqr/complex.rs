@@ -1,4 +1,4 @@
-//! The little arithmetic of complex numbers that is needed here.
+//! Minimal complex arithmetic for NQR signal processing.
 
 use std::ops::{Add, AddAssign, Mul, Sub};
 
@@ -12,7 +12,7 @@ pub(super) struct Complex {
 impl Complex {
     pub(super) const ZERO: Self = Self { re: 0.0, im: 0.0 };
 
-    /// exp(i angle), the angle in radians.
+    /// Returns `exp(i * angle)`, with `angle` in radians.
     pub(super) fn turn(angle: f64) -> Self {
         Self {
             re: angle.cos(),
@@ -72,7 +72,7 @@ impl Mul for Complex {
     }
 }
 
-/// Sum of the products of two rows, as far as the shorter one goes. Nothing is conjugated.
+/// Returns the unconjugated dot product, truncated to the shorter slice.
 pub(super) fn dot(left: &[Complex], right: &[Complex]) -> Complex {
     let mut sum = Complex::ZERO;
     for (left, right) in left.iter().zip(right) {

@@ -1,27 +1,27 @@
-//! Narrow lines of radio transmitters and machines in the noise reference, which holds no signal.
+//! Detects narrowband interference from radio transmitters and machinery, using the signal-free noise reference.
 
 use super::complex::{Complex, dot};
 use super::train::Train;
 
-/// Longest piece of the reference that is looked at as one, samples.
+/// Maximum length of each segment that the reference is split into.
 const PIECE: usize = 256;
-/// A peak is this many standard deviations of the mean spectrum above its surroundings.
+/// Minimum height of a peak above the local noise floor, in standard deviations of the averaged spectrum.
 const STANDS_OUT: f64 = 7.0;
-/// Bins to each side whose median is the level of the noise there.
+/// Number of bins on each side whose median gives the local noise floor.
 const SURROUNDINGS: usize = 12;
 
-/// Frequencies that a narrow line in the reference spoils.
+/// The frequencies affected by narrowband interference.
 #[derive(Debug, Default)]
 pub(super) struct Interference {
-    /// Middle of each spoiled bin, hertz.
+    /// Centre frequency of each affected bin, in hertz.
     pub(super) hertz: Vec<f64>,
-    /// To each side, hertz.
+    /// Half-width of the excluded band around each affected bin.
     reach: f64,
 }
 
 impl Interference {
-    /// Looks for narrow lines in the noise reference of a train: in the mean of the spectra of its pieces, a bin that
-    /// stands out of the median of its surroundings. Pieces are tapered (Hann), so that a strong line stays narrow.
+    /// Finds narrow peaks in the noise reference of `train`. Averages the power spectra of its segments and compares
+    /// each bin with the median of its neighbours. A Hann window limits leakage from strong peaks.
     pub(super) fn find(train: &Train) -> Self {
         let piece = train.reference.len().min(PIECE);
         if piece < 32 {
@@ -58,7 +58,8 @@ impl Interference {
                 .collect();
             around.sort_by(f64::total_cmp);
             let level = around[SURROUNDINGS];
-            // The median of few exponential powers is below their mean by up to ln 2.
+            // With few segments the powers are nearly exponential, so their median can be as low as ln 2 times the
+            // mean.
             if *power > factor * level / std::f64::consts::LN_2 && level > 0.0 {
                 let signed = if bin > piece / 2 {
                     bin as f64 - piece as f64
@@ -71,7 +72,7 @@ impl Interference {
         found
     }
 
-    /// Whether a frequency in hertz is spoiled.
+    /// Returns whether interference affects the frequency `hertz`.
     pub(super) fn spoils(&self, hertz: f64) -> bool {
         self.hertz.iter().any(|spoiled| (spoiled - hertz).abs() <= self.reach)
     }

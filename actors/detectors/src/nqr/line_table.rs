@@ -11,7 +11,7 @@ use thiserror::Error;
 use super::lines::{Line, Substance};
 use crate::table::{Place, Row, Table, TableError};
 
-/// The required columns with numbers, and their ranges. The ranges also bound the time of a search.
+/// The required numeric columns and their valid ranges. The ranges also bound the search time.
 const NUMBERS: [(&str, RangeInclusive<f64>); 7] = [
     ("khz", 10.0..=100_000.0),
     ("khz_tolerance", 0.01..=50.0),
@@ -23,7 +23,7 @@ const NUMBERS: [(&str, RangeInclusive<f64>); 7] = [
 ];
 const TEXTS: [&str; 3] = ["substance", "family", "source"];
 const NAME_BYTES_MAX: usize = 40;
-/// Rows of one file, at most.
+/// Maximum rows per file.
 const ROWS_MAX: usize = 200;
 
 /// The substances that are searched for, with their lines.
@@ -32,28 +32,28 @@ pub struct LineTable {
     pub(super) substances: Vec<Substance>,
 }
 
-/// Why a file is not a table of lines.
+/// An error from parsing a line table.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum LineTableError {
-    /// It is no table with the required columns.
+    /// The file is not a table, or lacks a required column.
     #[error(transparent)]
     Table(#[from] TableError),
-    /// It has no rows, or too many.
+    /// The table has no rows, or too many.
     #[error("it has {0} rows; give 1 to {ROWS_MAX}")]
     Rows(usize),
     /// A cell is invalid.
     #[error("line {}, column {:?}: {:?} {why}", .place.line, .place.column, .place.value)]
     Cell {
-        /// Which.
+        /// The cell's location and value.
         place: Place,
-        /// What is wrong with it.
+        /// The reason that the cell is invalid.
         why: String,
     },
 }
 
 impl LineTable {
-    /// The table that ships.
+    /// Returns the built-in table.
     pub fn built_in() -> &'static Self {
         static TABLE: LazyLock<LineTable> = LazyLock::new(|| {
             let empty = LineTable { substances: Vec::new() };
@@ -63,10 +63,12 @@ impl LineTable {
         &TABLE
     }
 
-    /// The built-in table with the rows of a CSV or xlsx file. They add substances and lines, and change none.
+    /// Returns the built-in table extended with the rows of a CSV or xlsx file. Rows can add substances and lines, but
+    /// cannot change existing ones.
     ///
     /// # Errors
-    /// Names the line and column of the first invalid cell.
+    /// Fails if the file is not a valid line table. For an invalid cell, the error gives the line and column of the
+    /// first one.
     pub fn extended(file: &[u8]) -> Result<Self, LineTableError> {
         Self::built_in().clone().with_rows(file)
     }
@@ -105,7 +107,7 @@ impl LineTable {
     }
 }
 
-/// The cells of a row, by the name of their column.
+/// Gives access to a row's cells by column name.
 #[derive(Clone, Copy)]
 struct Cells<'t> {
     table: &'t Table,
@@ -113,7 +115,7 @@ struct Cells<'t> {
 }
 
 impl<'t> Cells<'t> {
-    /// The row as a substance with one line.
+    /// Parses the row into a substance with one line.
     fn substance(self) -> Result<Substance, LineTableError> {
         let name = self.text("substance");
         if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(char::is_control) {

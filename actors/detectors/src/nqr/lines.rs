@@ -1,13 +1,13 @@
-//! Substances and their resonance lines, and where temperature puts a line.
+//! Substances, their resonance lines, and the temperature dependence of line frequencies.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::manifest::Manifest;
 
-/// Temperature that the positions hold for, kelvin.
+/// The temperature at which line frequencies are tabulated, in kelvin.
 pub(super) const REFERENCE_K: f64 = 297.0;
-/// Goods of unknown temperature are between these, kelvin: a container in the sun or in frost.
+/// The range assumed for goods of unknown temperature, in kelvin. Covers containers in frost and in direct sun.
 pub(super) const UNKNOWN_K: (f64, f64) = (258.0, 328.0);
-/// How far a measured temperature may be off inside the load, kelvin.
+/// Maximum difference between the measured temperature and that inside the load, in kelvin.
 pub(super) const MEASURED_OFF_K: f64 = 5.0;
 
 /// A substance with its lines.
@@ -16,9 +16,9 @@ pub(super) struct Substance {
     pub(super) name: String,
     /// None for a benign substance.
     pub(super) family: Option<ThreatFamily>,
-    /// Assumed share of the hidden threats of its family, relative to the other substances of that family.
+    /// The assumed probability that a hidden threat of this family is this substance.
     pub(super) share: f64,
-    /// Headings of the Harmonised System whose goods contain it lawfully.
+    /// Harmonised System headings whose goods lawfully contain this substance.
     pub(super) headings: Vec<String>,
     pub(super) lines: Vec<Line>,
 }
@@ -26,19 +26,19 @@ pub(super) struct Substance {
 /// One resonance line.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Line {
-    /// Position at 297 K, hertz.
+    /// Frequency at 297 K, in hertz.
     pub(super) hertz: f64,
-    /// How far the position may be off at 297 K, hertz.
+    /// Uncertainty of the frequency at 297 K.
     pub(super) hertz_off: f64,
-    /// Change with temperature, hertz per kelvin.
+    /// Temperature coefficient, in hertz per kelvin.
     pub(super) slope: f64,
-    /// How far the slope may be off, hertz per kelvin.
+    /// Uncertainty of `slope`, in hertz per kelvin.
     pub(super) slope_off: f64,
-    /// Full width at half height, hertz.
+    /// Full width at half maximum, in hertz.
     pub(super) width: f64,
-    /// Decay of the echo train (T2e), seconds.
+    /// Decay time of the echo train (T2e), in seconds.
     pub(super) decay_s: f64,
-    /// Nuclei of this site, moles in a kilogram: from the molar mass.
+    /// Moles of nuclei at this molecular site per kilogram, derived from the molar mass.
     pub(super) moles_per_kg: f64,
 }
 
@@ -51,7 +51,7 @@ impl Substance {
 }
 
 impl Line {
-    /// From where to where the line may stand, hertz, for goods of a measured or unknown temperature in kelvin.
+    /// Returns the range of possible line frequencies, in hertz. `kelvin` is the temperature of the goods, if measured.
     pub(super) fn window(&self, kelvin: Option<f64>) -> (f64, f64) {
         let (cold, warm) = kelvin.map_or(UNKNOWN_K, |kelvin| (kelvin - MEASURED_OFF_K, kelvin + MEASURED_OFF_K));
         let ends = [cold, warm].map(|kelvin| {
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn amounts_of_nuclei_follow_from_molar_masses() {
-        // Grams a mole, and nuclei of the site in a molecule.
+        // Molar mass in g/mol, and resonant nuclei per molecule.
         let expected = [
             (222.12, 1.0),
             (227.13, 0.5),

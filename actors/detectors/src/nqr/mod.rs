@@ -1,24 +1,24 @@
-//! Nuclear quadrupole resonance to weights for explosives and narcotics.
+//! Converts nuclear quadrupole resonance (NQR) readings into weights of evidence for explosives and narcotics.
 //!
-//! [`NqrInterpreter`] weighs the readings of a lane's coil, and [`Check`] reports on a package that was unloaded for an examination.
-//! Both look for the lines of a [`LineTable`].
+//! [`NqrInterpreter`] scores the readings of a lane's coil, and [`Check`] reports on a package that was unloaded for an
+//! examination. Both search for the resonance lines in a [`LineTable`].
 //!
-//! # What is compared
-//! A threat of a stated mass, within reach of the coil, against none. The reading says how large the first echo of a
-//! mole of nuclei would be; the table says how many moles a kilogram has, where its lines are and how its echoes decay.
-//! The mass is one of 0.5 to 8 kg. Three in ten hidden threats are taken as out of reach of this sensor: packed in
-//! metal, liquid, of another kind, or behind too much of anything.
+//! # Hypotheses
+//! The likelihood ratio compares a threat of 0.5 to 8 kg within range of the coil against no threat. The reading gives
+//! the first-echo amplitude per mole of nuclei. The table gives each substance's moles per kilogram, line frequencies
+//! and echo decay. The model assumes that 30 % of hidden threats are undetectable: packed in metal, liquid, an unlisted
+//! substance, or buried too deep.
 //!
-//! # How
-//! A line is looked for everywhere where its temperature may have put it. The likelihood ratio is averaged over the places
-//! and not the largest taken: a wide search buys no evidence. Places where interference stands say nothing, and count as 1.
-//! So does a substance of which no line is near the carrier: one carrier says little about all the others. The evidence of
-//! several carriers in one pass adds up by substance.
+//! # Method
+//! Each line is searched for across its temperature-dependent frequency window. The likelihood ratio is averaged over
+//! the frequencies rather than maximised, so a wide search does not inflate the evidence. Frequencies with interference
+//! get a neutral ratio of 1. So do substances with no line near the carrier, since one carrier covers only a few
+//! substances. Evidence from several carriers in one pass is summed per substance.
 //!
-//! # What it cannot see
-//! Metal screens everything; it shows as a loss of quality of the coil. Beyond [`QUALITY_SHIELDED`] nothing is
-//! claimed at all: a shut steel container is always shielded, and readings make sense of opened ones and of goods taken out.
-//! Liquids have no lines.
+//! # Limitations
+//! Metal blocks the signal, and is detected as a drop in the coil's quality factor. Below [`QUALITY_SHIELDED`] a
+//! reading gives no evidence. A closed steel container is always shielded, so readings are only useful for open
+//! containers and unloaded goods. Liquids have no lines.
 
 mod check;
 mod complex;
@@ -44,39 +44,40 @@ pub use line_table::{LineTable, LineTableError};
 /// Name and version of this interpreter.
 pub const VERSION: &str = "nqr-echo-train/2";
 
-/// With less than this share of the quality of the empty coil, the goods are screened.
+/// The goods count as shielded if the quality factor is below this fraction of the empty coil's.
 pub const QUALITY_SHIELDED: f64 = 0.4;
-/// With less than this share, the view is degraded.
+/// A reading counts as degraded if the quality factor is below this fraction of the empty coil's.
 pub const QUALITY_DEGRADED: f64 = 0.8;
-/// How often a line is named in a reading that holds none, at most.
+/// Maximum probability of detecting a line in a reading that contains none.
 pub const FALSE_ALARM: f64 = 1e-3;
 
-/// The mass that a clear view should show, kilograms.
+/// The mass that must be detectable for a reading to count as clear.
 const VISIBLE_KG: f64 = 2.0;
-/// Share of hidden threats that this sensor cannot reach.
+/// Fraction of hidden threats that this sensor cannot detect.
 const OUT_OF_REACH: f64 = 0.3;
-/// The score that the visible mass should have on average: as rare in noise alone as one in 3,000.
+/// Minimum expected score of the reference mass in a clear reading. Pure noise reaches it once in 3,000 trials.
 const SCORE_CLEAR: f64 = 8.0;
-/// With less, nothing could be seen.
+/// If the reference mass has a lower expected score, the reading is too insensitive to use.
 const SCORE_BLIND: f64 = 2.0;
-/// The share of threats whose mass fits a named line, when the masses that are looked for do not.
+/// Prior probability that a threat's mass fits a detected line when none of the candidate masses does.
 const OTHER_MASS: f64 = 0.01;
 
-/// Interprets the readings of one pass, one after the other. Its weights are about the goods within reach of the coil.
+/// Interprets the readings of one pass incrementally. The weights apply only to goods within range of the coil.
 #[derive(Debug, Clone)]
 pub struct NqrInterpreter {
-    /// For each substance of the built-in table.
+    /// One entry per substance in the built-in table.
     support: Vec<Support>,
     best: Option<Ability>,
     worst: Ability,
 }
 
-/// Natural logs of the likelihood ratio of one substance.
+/// Natural log-likelihood ratios for one substance.
 #[derive(Debug, Clone, Copy, Default)]
 struct Support {
-    /// Over all readings, for the masses that are looked for.
+    /// Summed over all readings, assuming the candidate masses.
     summed: f64,
-    /// Of its best named line, for the mass that fits. A named line therefore always counts for the substance.
+    /// The ratio of the strongest detected line, assuming the best-fitting mass. Ensures that a detected line always
+    /// counts as evidence for the substance.
     named: Option<f64>,
 }
 
@@ -91,12 +92,12 @@ impl Default for NqrInterpreter {
 }
 
 impl NqrInterpreter {
-    /// Nothing known yet.
+    /// Creates an interpreter with no readings.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Takes a reading in: what all readings so far weigh, and what is to be said about this one.
+    /// Adds a reading. Returns the cumulative weights and the findings for this reading.
     pub fn push(&mut self, waveform: &NqrWaveform, manifest: &Manifest) -> Interpretation {
         let mut findings = Vec::new();
         let ability = self.take(waveform, manifest, &mut findings);
@@ -104,7 +105,7 @@ impl NqrInterpreter {
         self.worst = self.worst.max(ability);
         Interpretation {
             weights: self.weights(),
-            // Clear if every reading was; shielded if none saw anything.
+            // Clear if all readings were clear, shielded if all were shielded, and otherwise degraded.
             ability: match self.best {
                 Some(Ability::Shielded) => Ability::Shielded,
                 _ => self.worst.min(Ability::Degraded),
@@ -151,7 +152,7 @@ impl NqrInterpreter {
         }
         let per_kg2 = threats.iter().map(|search| search.score_per_kg2).fold(0.0, f64::max);
         let visible = per_kg2 * VISIBLE_KG * VISIBLE_KG;
-        // A large mass shows even where the visible mass would not.
+        // A large mass can produce a signal even if the reference mass would not.
         if visible < SCORE_BLIND && threats.iter().all(|search| matches!(search.seen, Seen::Nothing)) {
             let detail = if threats.is_empty() {
                 "no target line can be near this carrier frequency".to_owned()

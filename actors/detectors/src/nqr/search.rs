@@ -1,4 +1,4 @@
-//! The search for every line of a table in one echo train, and whose line a signal is.
+//! Searches an echo train for every line in a table, and attributes signals to substances.
 
 use super::FALSE_ALARM;
 use super::interference::Interference;
@@ -8,46 +8,47 @@ use super::statistic::{Filter, Fit};
 use super::train::Train;
 use crate::interpretation::log_sum;
 
-/// The masses that are looked for, kilograms, each as likely as the others.
+/// Candidate threat masses, all equally likely.
 const MASSES_KG: [f64; 5] = [0.5, 1.0, 2.0, 4.0, 8.0];
-/// Steps of the search, as a share of what can be told apart.
+/// Frequency step of the search, as a fraction of the filter's resolution.
 const SEARCH_STEP: f64 = 0.4;
-/// A score worth asking whether it comes from a tone.
+/// Fits above this score are checked for being an interfering tone.
 const SCORE_NOTICED: f64 = 4.0;
-/// With a larger share of a window unseen, finding nothing in it sets no limit.
+/// No detection limit is reported if a larger fraction of the window was not searched.
 const UNCOVERED_MAX: f64 = 0.1;
-/// Another substance takes a signal only if it explains more by so many times the noise. In doubt, both are named.
+/// A signal is attributed to another substance only if that one explains more power by this multiple of the noise.
+/// Otherwise both are reported.
 const CLEARLY_BETTER: f64 = 3.0;
 
-/// All lines that may stand in the band of one reading.
+/// Search results for all lines that can fall within the band of one reading.
 pub(super) struct Searches {
     pub(super) lines: Vec<Search>,
-    /// Frequencies at which a threat was looked for.
+    /// The number of frequencies searched for threat substances.
     pub(super) places: usize,
-    /// The score above which a line is named.
+    /// The score above which a line counts as detected.
     pub(super) threshold: f64,
     echoes: usize,
 }
 
-/// What one line in one reading amounts to.
+/// The search result for one line in one reading.
 pub(super) struct Search {
     /// Index in the table.
     pub(super) substance: usize,
     pub(super) seen: Seen,
-    /// Natural log of the mean likelihood ratio over all places.
+    /// Natural log of the likelihood ratio averaged over the line's window.
     pub(super) log_ratio: f64,
-    /// Score that one kilogram would have on average; it rises with the square of the mass.
+    /// Expected score for one kilogram. The score grows with the square of the mass.
     pub(super) score_per_kg2: f64,
-    /// Frequencies that were left out, hertz.
+    /// Frequencies excluded because of interference or a failed fit.
     pub(super) left_out: Vec<f64>,
     places: usize,
     covered: bool,
     resolution_hz: f64,
-    /// The fits that no interference explains.
+    /// The fits that remain after excluding interference.
     fits: Vec<Fit>,
 }
 
-/// What stands in the window of a line.
+/// The signal found in a line's frequency window.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Seen {
     Nothing,
@@ -88,9 +89,11 @@ impl Searches {
         }
     }
 
-    /// The mass that would have been named nine times in ten, kilograms; none if part of the window was not seen.
+    /// Returns the mass detectable with 90 % probability, in kilograms, or `None` if too little of the window was
+    /// searched.
     pub(super) fn limit_kg(&self, search: &Search) -> Option<f64> {
-        /// z(0.9) / sqrt(2): the root of the ratio of line to noise is about normal with variance 1/2.
+        /// z(0.9) / sqrt(2), because the square root of the signal-to-noise ratio is approximately normal with variance
+        /// 1/2.
         const NINE_IN_TEN: f64 = 0.91;
         let left_over = self.echoes.saturating_sub(2) as f64;
         let ratio = left_over * (self.threshold / left_over).exp_m1();
@@ -100,8 +103,11 @@ impl Searches {
 }
 
 impl Search {
-    /// A strong line has skirts that decay as it does, and so pass for lines of its neighbours. Their power falls at least with the
-    /// square of the distance, so only what stands above that is this line's own.
+    /// Decides whether a signal belongs to this line or is leakage from another substance.
+    ///
+    /// The spectral skirts of a strong line decay like the line itself, so they can be mistaken for neighbouring lines.
+    /// Their power falls at least with the square of the frequency distance. Only a signal above that bound is
+    /// attributed to this line.
     fn attribute(&self, all: &[Self], threshold: f64, rate_hz: f64) -> Seen {
         let others = all.iter().filter(|other| other.substance != self.substance);
         let peaks: Vec<(&Self, Fit)> = others
@@ -109,7 +115,7 @@ impl Search {
             .collect();
         let masked_by = |fit: &Fit| {
             let covers = |(other, peak): &&(&Self, Fit)| {
-                // Sampling joins the two ends of the band.
+                // Frequencies wrap around at the band edges because of aliasing.
                 let apart = (peak.hertz - fit.hertz).abs();
                 let apart = apart.min(rate_hz - apart);
                 let skirt = (self.resolution_hz.max(other.resolution_hz) / apart).powi(2).min(1.0);
@@ -136,9 +142,9 @@ fn strongest(fits: impl Iterator<Item = Fit>) -> Option<Fit> {
     fits.max_by(|a, b| a.power.total_cmp(&b.power))
 }
 
-/// Looks for a line wherever it may stand within the band of the receiver; none if it cannot stand there.
+/// Searches the part of the line's window that lies within the receiver's band. Returns `None` if they do not overlap.
 fn search(train: &Train, substance: usize, line: &Line, interference: &Interference) -> Option<Search> {
-    /// The outermost part of the band is behind the slopes of the receiver's filters.
+    /// As a fraction of the sample rate. The receiver's filters roll off beyond this.
     const BAND: f64 = 0.45;
     let (low, high) = line.window(train.kelvin);
     let from = low.max(train.carrier_hz - BAND * train.rate_hz);
@@ -147,10 +153,10 @@ fn search(train: &Train, substance: usize, line: &Line, interference: &Interfere
         return None;
     }
     let filter = Filter::new(train, line);
-    // A tone leaks into the whole band, except at the narrow nulls of the filter, which finer steps find.
+    // A tone leaks into the whole band except at the filter's narrow nulls. Use finer steps to find those.
     let finer = if interference.hertz.is_empty() { 1.0 } else { 0.5 };
     let step = finer * SEARCH_STEP * filter.resolution_hz();
-    // Places outside the band were not looked at: they are in the mean, and say nothing.
+    // Frequencies outside the band are not searched. They enter the mean with a neutral ratio of 1.
     let outside = ((high - low - (to - from)) / step).floor().max(0.0) as usize;
     let inside = ((to - from) / step).floor() as usize + 1;
     let mut left_out = Vec::new();
@@ -162,7 +168,7 @@ fn search(train: &Train, substance: usize, line: &Line, interference: &Interfere
             _ => left_out.push(hertz),
         }
     }
-    // A strong tone leaks into the whole window, so this may go on until nothing is left of it.
+    // A strong tone leaks into the whole window, so this loop may remove every fit.
     while let Some(best) = best(&fits).filter(|best| best.score > SCORE_NOTICED && filter.is_tone(best.hertz)) {
         fits.retain(|fit| {
             let spoiled = (fit.hertz - best.hertz).abs() <= 2.0 * filter.resolution_hz();
@@ -172,7 +178,7 @@ fn search(train: &Train, substance: usize, line: &Line, interference: &Interfere
             !spoiled
         });
     }
-    // The first echo comes one spacing after the excitation, which is late for a line that decays fast.
+    // The first echo arrives one echo spacing after the excitation, so correct for the decay until then.
     let per_kg = line.moles_per_kg * train.picovolts_per_mole * (-train.spacing_s / line.decay_s).exp();
     let amplitude = |kg: f64| kg * per_kg;
     let mut ratios: Vec<f64> = fits

@@ -1,52 +1,54 @@
-//! One line at one frequency: how well the echo train fits it, and what that would be worth.
+//! The matched filter, detection statistic and likelihood ratio for one resonance line at one frequency.
 //!
 //! # Model
-//! A line at offset d from the carrier adds to sample t of echo e
-//! `A exp(-e T / T2e) exp(-pi w |t|) exp(i 2 pi d t)`, with t from the middle of the echo, width w, spacing T and an unknown
-//! complex amplitude A: the echo train model of Somasundaram et al., IEEE Trans. Geosci. Remote Sens. 45 (2007) 925.
+//! A line at offset d from the carrier adds `A exp(-e T / T2e) exp(-pi w |t|) exp(i 2 pi d t)` to echo e at time t.
+//! Here t is measured from the echo's centre, w is the line width, T the echo spacing and A an unknown complex
+//! amplitude. This is the echo train model of Somasundaram et al., IEEE Trans. Geosci. Remote Sens. 45 (2007) 925.
 //!
-//! Each echo is filtered with the echo's shape, which leaves one complex number for each echo. Of these, whatever is the
-//! same in all echoes is taken out first: ringing of coil and container, which follows the pulses, and a carrier that
-//! beats in step with them. What decays as the line does remains. The noise is what is left without line and constant,
-//! *at this very frequency*: coloured noise needs no model then, and interference that keeps no step with the pulses only
-//! raises it. The price is that a train shorter than T2e shows nothing.
+//! A matched filter reduces each echo to one complex number. The component common to all echoes is then removed. It
+//! contains the ringing of the coil and container, and any carrier that is synchronous with the pulses. The line's
+//! decay is fitted to the remainder.
 //!
-//! With m = echoes - 2 left over, S = m ln(1 + F/m) of the ratio F of line to noise is exponential with mean 1 when there
-//! is only Gaussian noise, whatever its level (F follows the distribution F(2, 2m)).
+//! Noise is estimated from the residual *at the same frequency*. Coloured noise therefore needs no model, and
+//! asynchronous interference only raises the estimate. The drawback is that a train shorter than T2e cannot detect the
+//! line.
+//!
+//! Let F be the ratio of line power to noise power, and m = echoes - 2. In pure Gaussian noise of any level, F follows
+//! the F(2, 2m) distribution, so the score S = m ln(1 + F/m) is exponential with mean 1.
 
 use super::complex::{Complex, dot};
 use super::lines::Line;
 use super::train::Train;
 
-/// Sums of echoes in which a tone is looked for.
+/// The tone search first sums adjacent echoes into at most this many blocks.
 const SUMS_MAX: usize = 512;
 
 /// The fit of one line at one frequency.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Fit {
-    /// Where, hertz.
+    /// The fitted frequency.
     pub(super) hertz: f64,
-    /// How well a line fits: exponential with mean 1 in noise alone.
+    /// The detection statistic. In pure noise it is exponential with mean 1.
     pub(super) score: f64,
-    /// What the score rises by for an amplitude of one picovolt in the first echo, on average.
+    /// Expected increase in the score for a first-echo amplitude of one picovolt.
     pub(super) gain: f64,
-    /// Power that the line explains, square picovolts. Unlike the score, it is comparable between strong signals.
+    /// Power explained by the line, in square picovolts. Unlike the score, it is comparable between strong signals.
     pub(super) power: f64,
-    /// What noise adds to that power on average.
+    /// Expected contribution of noise to `power`.
     pub(super) noise: f64,
 }
 
-/// The filter for one line in one train.
+/// The matched filter for one line in one echo train.
 #[derive(Debug)]
 pub(super) struct Filter<'a> {
     train: &'a Train,
     line: &'a Line,
-    /// Decay over the echoes, without its mean.
+    /// The expected decay at each echo, with the mean subtracted.
     decay: Vec<f64>,
     decay_power: f64,
 }
 
-/// One complex number for each echo, and what a unit amplitude makes of it.
+/// The filter's output for each echo, and its response to an echo of unit amplitude (`shape_power`).
 pub(super) struct Filtered {
     pub(super) echoes: Vec<Complex>,
     shape_power: f64,
@@ -71,12 +73,12 @@ impl<'a> Filter<'a> {
         }
     }
 
-    /// How finely frequencies can be told apart, hertz.
+    /// Returns the frequency resolution.
     pub(super) fn resolution_hz(&self) -> f64 {
         self.line.width.max(1.0 / self.train.window_s())
     }
 
-    /// Filters each echo with the shape of the line's echo at a frequency in hertz.
+    /// Correlates each echo with the line's echo shape at frequency `hertz`.
     pub(super) fn apply(&self, hertz: f64) -> Filtered {
         use std::f64::consts::{PI, TAU};
         let offset = hertz - self.train.carrier_hz;
@@ -97,13 +99,13 @@ impl<'a> Filter<'a> {
         }
     }
 
-    /// The fit at a frequency in hertz; none where there is no noise to compare with, as in a dead receiver.
+    /// Fits the line at frequency `hertz`. Returns `None` if the noise cannot be estimated, as with a dead receiver.
     pub(super) fn fit(&self, hertz: f64) -> Option<Fit> {
         let filtered = self.apply(hertz);
         let left_over = self.decay.len().checked_sub(2).filter(|left| *left > 0)? as f64;
         let (line, power, rest) = self.split(&filtered);
         let noise = (rest - line) / left_over;
-        // Below this share, what is left is rounding and no noise.
+        // A residual this small is rounding error, not noise.
         if noise.is_nan() || noise <= power * 1e-12 {
             return None;
         }
@@ -116,7 +118,7 @@ impl<'a> Filter<'a> {
         })
     }
 
-    /// Power that the decaying line explains beside a constant, power of everything, and power without the constant.
+    /// Returns the power of the decaying line, the total power, and the total minus the constant component.
     fn split(&self, filtered: &Filtered) -> (f64, f64, f64) {
         let (mut along, mut sum, mut power) = (Complex::ZERO, Complex::ZERO, 0.0);
         for (decay, echo) in self.decay.iter().zip(&filtered.echoes) {
@@ -130,15 +132,17 @@ impl<'a> Filter<'a> {
         (line, power / shape, power / shape - constant)
     }
 
-    /// Whether a steady tone explains the echoes at this frequency better than a decaying line: then it is no resonance.
+    /// Returns whether a steady tone fits the echoes at `hertz` better than a decaying line, which rules out a
+    /// resonance.
     pub(super) fn is_tone(&self, hertz: f64) -> bool {
         let echoes = self.apply(hertz).echoes;
-        // Only tones that turn slowly from echo to echo can look like a line, and those survive sums of neighbours.
+        // Only a tone whose phase changes slowly between echoes can resemble a line, and summing adjacent echoes
+        // preserves such tones.
         let sums: Vec<Complex> = echoes
             .chunks(echoes.len().div_ceil(SUMS_MAX).max(1))
             .map(|some| some.iter().fold(Complex::ZERO, |sum, echo| sum + *echo))
             .collect();
-        // A tone turns by the same angle from echo to echo.
+        // A tone's phase advances by a constant angle per echo.
         let tone = |angle: f64| {
             let turn = Complex::turn(-angle);
             let (mut phase, mut sum) = (Complex { re: 1.0, im: 0.0 }, Complex::ZERO);
@@ -173,8 +177,8 @@ impl<'a> Filter<'a> {
 }
 
 impl Fit {
-    /// Natural log of the likelihood ratio of a line with this amplitude in picovolts and unknown phase, against noise:
-    /// exp(-L) I0(2 sqrt(L S)) with L the mean rise of the score.
+    /// Returns the natural log-likelihood ratio of a line with this amplitude and unknown phase, against noise. The
+    /// ratio is exp(-L) I0(2 sqrt(L S)), where L is the expected increase in the score S.
     pub(super) fn log_ratio(&self, picovolts: f64) -> f64 {
         let rise = self.gain * picovolts * picovolts;
         log_bessel_i0(2.0 * (rise * self.score.max(0.0)).sqrt()) - rise
@@ -237,7 +241,7 @@ mod tests {
 
     #[test]
     fn in_noise_alone_the_mean_likelihood_ratio_is_one() {
-        // The score is exponential there; the mean over its distribution, by small steps.
+        // In pure noise the score is exponential. Integrate numerically over that distribution.
         let step = 1e-3;
         for rise in [0.5, 2.0, 5.0] {
             let mean: f64 = (0..60_000)

@@ -8,21 +8,21 @@ use super::*;
 use crate::test_noise::Noise;
 use portcullis_domain::visit::NqrStatus;
 
-/// What is in the air and in the coil.
+/// Parameters of a simulated NQR measurement.
 #[derive(Clone, Copy)]
 struct Scene {
     carrier_hz: u32,
     spacing_us: u32,
     echoes: u32,
-    /// A line: hertz, picovolts in the first echo, seconds of decay.
+    /// A resonance line: frequency in hertz, first-echo amplitude in picovolts, and decay time in seconds.
     line: Option<(f64, f64, f64)>,
-    /// A tone: hertz, picovolts; in the reference too if it is on all the time.
+    /// An interfering tone: frequency in hertz, amplitude in picovolts, and whether a noise reference records it too.
     tone: Option<(f64, f64, bool)>,
-    /// Picovolts at the start of the window, seconds of decay.
+    /// Coil ringing: amplitude at the start of the window in picovolts, and decay time in seconds.
     ringing: Option<(f64, f64)>,
-    /// Noise in each of I and Q, picovolts.
+    /// Standard deviation of the noise in each of I and Q, in picovolts.
     noise_pv: f64,
-    /// Share by which noise is stronger in the middle of the band.
+    /// Autoregressive coefficient of the noise. Positive values concentrate the noise in the middle of the band.
     colour: f64,
     quality: u32,
     kelvin: Option<f64>,
@@ -122,7 +122,7 @@ fn noted(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
-/// Two kilograms of RDX as the calibration of [`record`] says: 2 x 4.502 x 50.
+/// The amplitude of 2 kg of RDX with the calibration in [`simulate`]: 2 x 4.502 x 50.
 const TWO_KG_PV: f64 = 450.0;
 const RDX: Scene = Scene {
     line: Some((3_410_200.0, TWO_KG_PV, 0.010)),
@@ -156,7 +156,7 @@ fn noise_alone_raises_no_more_false_alarms_than_stated() {
         // Expected likelihood ratios without a threat are 1.
         sum += 10_f64.powf(f64::from(weight(&result)) / 10_000.0);
     }
-    // Eight or more of 2,000 would be rarer than one in 800 at 1 in 1,000.
+    // At a rate of 1 in 1,000, eight or more alarms in 2,000 trials have a probability below 1 in 800.
     assert!(alarms <= 7, "{alarms}");
     let mean = sum / TRIALS as f64;
     assert!((0.7..1.5).contains(&mean), "{mean}");
@@ -175,7 +175,7 @@ fn the_score_of_one_place_has_its_stated_distribution_in_white_and_in_coloured_n
             beyond[0] += u32::from(score > 10_f64.ln());
             beyond[1] += u32::from(score > 1_000_f64.ln());
         }
-        // A tenth, and a thousandth: four standard deviations of the binomial.
+        // Expect 10 % and 0.1 % of trials, within four binomial standard deviations.
         assert!((146..=254).contains(&beyond[0]), "{beyond:?}");
         assert!(beyond[1] <= 8, "{beyond:?}");
     }
@@ -189,7 +189,8 @@ fn finding_nothing_speaks_against_explosives_by_what_could_have_been_seen() {
         weights[10]
     };
     let clear = median(&QUIET);
-    // RDX is a quarter of what is looked for, and three in ten are out of reach: at most -0.8 decibans.
+    // RDX is a quarter of the explosives prior and 30 % of threats are undetectable, so the weight is limited to about
+    // -0.8 decibans.
     assert!((-900..-300).contains(&clear), "{clear}");
     let loud = median(&Scene {
         noise_pv: 2_500.0,
@@ -203,7 +204,7 @@ fn a_steady_tone_at_the_line_is_no_alarm() {
     for (hertz, always) in [
         (3_410_200.0, true),
         (3_410_200.0, false),
-        // In step with the pulses, or nearly so.
+        // Tones that are exactly or nearly synchronous with the pulses.
         (3_410_000.0, false),
         (3_412_000.0, false),
         (3_410_003.0, false),
@@ -284,7 +285,7 @@ fn chlorate_is_found_ten_kelvin_warmer_forty_nine_kilohertz_lower() {
     let found = (0..20).filter(|seed| named(&read(&scene, *seed)) == Some("potassium chlorate"));
     let found = found.count();
     assert!(found >= 17, "{found} of 20");
-    // For goods that are ten kelvin colder, a line at this place is not that of chlorate.
+    // The line shifts by 49 kHz per 10 K, so at 297 K this frequency cannot be chlorate.
     let elsewhere = Scene {
         kelvin: Some(297.0),
         ..scene
@@ -327,7 +328,7 @@ fn ringing_is_cut_off_and_a_line_found_behind_it() {
     assert!(found >= 15, "{found} of 20");
     let quiet = Scene { line: None, ..scene };
     assert!((0..40).all(|seed| named(&read(&quiet, seed)).is_none()));
-    // At 423 kHz the same coil rings eight times as long: nothing is left of a window of half a millisecond.
+    // At 423 kHz the same coil rings eight times as long, which covers the whole 0.5 ms window.
     let low = read(
         &Scene {
             carrier_hz: 423_500,
@@ -540,7 +541,7 @@ fn a_strong_benign_line_masks_its_neighbour_without_an_alarm_or_an_all_clear() {
     let by = "carbamazepine".to_owned();
     assert_eq!(*detection(&checked, "cocaine base"), Detection::Masked { by });
     assert_eq!(checked.verdict(), NqrStatus::Inconclusive);
-    // The other line of cocaine base is free.
+    // The second line of cocaine base is not masked.
     let other_line = Scene {
         carrier_hz: 3_718_000,
         line: Some((3_718_000.0, 330.0, 0.075)),
@@ -628,7 +629,7 @@ proptest! {
             reference,
         };
         if fits {
-            // Right in its numbers, so that the samples are looked at.
+            // Use valid parameters so that the samples are actually processed.
             let good = record(&Scene { echoes: 16, ..QUIET }, 1);
             let echo_train = reading.echo_train.iter().copied().cycle();
             let echo_train = echo_train.take(good.echo_train.len()).collect();

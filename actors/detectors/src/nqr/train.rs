@@ -1,41 +1,41 @@
-//! An echo train in volts, checked, with the ringing of the coil cut off.
+//! Validates an NQR echo train, converts it to picovolts and trims the coil's ringing.
 
 use portcullis_domain::reading::{Iq, NQR_SAMPLES_MAX, NqrWaveform};
 
 use super::complex::Complex;
 
-/// Fewer echoes than this do not show what decays and what does not.
+/// Fewer echoes cannot distinguish a decaying signal from a constant one.
 const ECHOES_MIN: usize = 16;
-/// Samples of one window.
+/// Supported number of samples per acquisition window.
 const WINDOW_SAMPLES: std::ops::RangeInclusive<usize> = 16..=512;
 
-/// A checked echo train.
+/// A validated echo train.
 #[derive(Debug)]
 pub(super) struct Train {
     pub(super) carrier_hz: f64,
     pub(super) rate_hz: f64,
-    /// From one echo to the next, seconds.
+    /// Time between echoes, in seconds.
     pub(super) spacing_s: f64,
     pub(super) kelvin: Option<f64>,
-    /// Amplitude of the first echo of a mole of nuclei with the coil as it is now, picovolts.
+    /// First-echo amplitude per mole of nuclei, corrected for the coil's current load.
     pub(super) picovolts_per_mole: f64,
-    /// Quality of the coil as a share of that of the empty coil.
+    /// The coil's quality factor, as a fraction of the empty coil's.
     pub(super) quality: f64,
-    /// Time of each sample that is left of a window, relative to the middle of the echo, seconds.
+    /// Time of each sample that remains after trimming, in seconds from the echo's centre.
     pub(super) times: Vec<f64>,
-    /// The echoes, picovolts; each is as long as `times`.
+    /// The echoes, in picovolts. Each has the same length as `times`.
     pub(super) echoes: Vec<Vec<Complex>>,
-    /// Without excitation, picovolts.
+    /// The noise reference, recorded without excitation, in picovolts.
     pub(super) reference: Vec<Complex>,
-    /// Share of the window that the ringing of the coil took.
+    /// Fraction of each window that was trimmed because of coil ringing.
     pub(super) ringing: f64,
 }
 
 impl Train {
-    /// Checks a reading and brings it into volts.
+    /// Validates a reading and converts it to picovolts.
     ///
     /// # Errors
-    /// The field that cannot be, and why.
+    /// Fails if a field is invalid, returning its name and the reason.
     pub(super) fn new(waveform: &NqrWaveform) -> Result<Self, (&'static str, String)> {
         let within = |field: &'static str, value: u32, low: u32, high: u32| {
             if (low..=high).contains(&value) {
@@ -117,17 +117,17 @@ impl Train {
         })
     }
 
-    /// Length of what is left of a window, seconds.
+    /// Returns the duration of a trimmed window, in seconds.
     pub(super) fn window_s(&self) -> f64 {
         self.times.len() as f64 / self.rate_hz
     }
 }
 
-/// How many samples at the start of each window the coil still rings.
+/// Returns the number of samples to trim from the start of each window because of coil ringing.
 ///
-/// The voltage of a coil of quality Q decays with the time Q / (pi f). It rings alike after each pulse, so that the mean
-/// over the echoes shows it above the noise of that mean, which the second half of the window tells. Everything is cut
-/// until the ringing has fallen to half that noise.
+/// The voltage of a coil with quality factor Q decays with time constant Q / (pi f). Ringing is identical after each
+/// pulse, so it shows in the mean of the echoes. The noise of that mean is estimated from the second half of the
+/// window. Samples are trimmed until the ringing falls to half that noise.
 fn ringing_samples(echoes: &[Vec<Complex>], quality: f64, carrier_hz: f64, rate_hz: f64) -> usize {
     const STANDS_OUT: f64 = 5.0;
     let count = echoes.len() as f64;

@@ -1,4 +1,4 @@
-//! Whether the coil could see the goods at all.
+//! Classifies an NQR reading as clear, degraded or unusable.
 
 use portcullis_domain::evidence::Ability;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -7,10 +7,12 @@ use portcullis_domain::reading::NqrWaveform;
 use super::train::Train;
 use super::{QUALITY_DEGRADED, QUALITY_SHIELDED};
 
-/// Ringing that takes more of the window than this degrades the view; twice as much ends it.
+/// A reading is degraded if ringing covers more than this fraction of the window, and unusable above twice this
+/// fraction.
 const RINGING_DEGRADED: f64 = 0.3;
 
-/// The echo train of a reading, and how clear the view is; none if nothing can be seen. `findings` is told why.
+/// Returns the reading's echo train and whether it is clear or degraded, or `None` if it is unusable. Appends the
+/// reasons to `findings`.
 pub(super) fn view(waveform: &NqrWaveform, findings: &mut Vec<Finding>) -> Option<(Train, Ability)> {
     let train = match Train::new(waveform) {
         Ok(train) => train,

@@ -1,30 +1,31 @@
-//! How likely a text is when a number with certain places is painted: a sum over all ways in which the places can have become
-//! the text.
+//! Computes the likelihood of an OCR text given the painted number, by summing over all alignments.
 //!
-//! Characters are taken for others (see [`Character`]), left out, put in, or exchanged with their neighbour; the picture may
-//! cut off the beginning or the end. The sum is the forward algorithm of a pair hidden Markov model (Durbin et al.,
-//! Biological Sequence Analysis, 1998, chapter 4). Its probabilities of paths are not normalised over all texts; only
-//! ratios for the same text are used.
+//! Characters can be substituted (see [`Character`]), deleted, inserted or transposed, and the image can crop either
+//! end of the number. The sum is the forward algorithm of a pair hidden Markov model (Durbin et al., Biological
+//! Sequence Analysis, 1998, chapter 4). Path probabilities are not normalised over all texts, so only ratios for the
+//! same text are meaningful.
 
 use super::confusion::{Character, SYMBOLS, Symbol};
 
-/// A character is painted and left out. Working value.
+/// Assumed probability that the reader skips a painted character.
 const LEFT_OUT: f64 = 0.000_5;
-/// Something that is no character of the number is read as one. Working value.
+/// Assumed probability that the reader adds a spurious character.
 const PUT_IN: f64 = 0.000_5;
-/// Neighbours are read in the wrong order. Readers see places, so it is rare. Working value.
+/// Assumed probability that adjacent characters are swapped. This is rare because OCR is positional.
 const EXCHANGED: f64 = 0.000_01;
-/// The picture begins or ends within the number, each. Working value.
+/// Assumed probability that the image crops the number, for each end.
 const CUT_OFF: f64 = 0.005;
 
-/// The likelihood of a text; above 0 as long as the text has at most a few dozen symbols.
+/// Returns the likelihood of reading `text` given the `painted` characters. It is positive for texts of up to a few
+/// dozen symbols.
 pub(super) fn likelihood(places: &[Character], text: &[Symbol]) -> f64 {
     let (rows, columns) = (places.len(), text.len());
     let width = columns + 1;
     let cut = CUT_OFF / rows.max(1) as f64;
     let put_in = PUT_IN / (SYMBOLS - 1) as f64;
     let go_on = 1.0 - LEFT_OUT - PUT_IN - EXCHANGED;
-    // Character after place, how likely each beginning of the text is after it; the last two rows are enough to go on.
+    // Row `i` holds the likelihood of each prefix of `text` after `i` painted characters. Only the previous two rows
+    // are needed.
     let mut before: Vec<f64> = vec![0.0; width];
     let mut last: Vec<f64> = vec![0.0; width];
     let mut total = 0.0;

@@ -1,26 +1,26 @@
-//! What a reader makes of a painted character.
+//! The OCR confusion matrix: the probability of reading each symbol, given the painted character.
 //!
-//! A camera sees a shape and names a character. Mostly it is right, sometimes it names a character that looks alike, now and
-//! then it names none. The probabilities are working values, set so that a number of eleven characters is read without an error
-//! in about 97 of 100 cases: gate readers promise 95 % at least and are usually at 98 to 99 %. Which pairs look alike is
-//! published, how often each is mixed up is not: it depends on the font, the reader and the dirt.
+//! A reader usually returns the right character, sometimes a lookalike, and occasionally none. The probabilities are
+//! assumptions, chosen so that about 97 of 100 eleven-character numbers are read without error. Gate readers guarantee
+//! at least 95 % and typically reach 98 to 99 %. The lookalike pairs are published, but their error rates are not,
+//! because they depend on the font, the reader and dirt.
 
 use std::fmt::{self, Write as _};
 use std::sync::LazyLock;
 
-/// Digits, letters, and the mark for a character that was not read.
+/// Alphabet size: digits, letters, and a placeholder for an illegible character.
 pub(super) const SYMBOLS: usize = 37;
-/// Position of the mark for a character that was not read.
+/// Index of the placeholder for an illegible character.
 const UNREAD: usize = 36;
 
-/// That a character is there and could not be read. Working value.
+/// Assumed probability that a character is illegible.
 const UNREAD_SHARE: f64 = 0.002;
-/// That a character is taken for one that does not look like it: all of them together. Working value.
+/// Assumed total probability of misreading a character as any dissimilar one.
 const UNLIKE_SHARE: f64 = 0.000_2;
 
-/// Characters that look alike, with the probability that one is read as the other, either way. The first group is what a vendor
-/// of plate readers ships as equivalent (Genetec, "OCR equivalence": 0 O D Q, 1 I, 2 Z, 5 S, 8 B, 6 G), the second what
-/// a review of plate readers lists besides. The probabilities are working values.
+/// Lookalike pairs, with the assumed probability of confusion in each direction. The first group comes from a licence
+/// plate reader vendor (Genetec, "OCR equivalence": 0 O D Q, 1 I, 2 Z, 5 S, 8 B, 6 G). The rest come from a review of
+/// plate readers.
 const ALIKE: [(char, char, f64); 26] = [
     ('0', 'O', 0.003),
     ('0', 'D', 0.001),
@@ -50,15 +50,15 @@ const ALIKE: [(char, char, f64); 26] = [
     ('4', '9', 0.000_3),
 ];
 
-/// When the reader is in doubt it takes a character for any other with this probability. Working value.
+/// Assumed probability of misreading a character when the reader is not confident.
 const BLURRED_SHARE: f64 = 0.25;
 
-/// A character as it is read: a digit, a letter, or none.
+/// One character of OCR output: a digit, a letter, or illegible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Symbol(usize);
 
 impl Symbol {
-    /// A character that stands for itself; none for what is neither a digit nor a letter.
+    /// Returns the symbol for an ASCII digit or letter (ignoring case), or `None` for any other character.
     pub(super) fn of(c: char) -> Option<Self> {
         let c = c.to_ascii_uppercase();
         match c {
@@ -68,7 +68,7 @@ impl Symbol {
         }
     }
 
-    /// Whether it names a character.
+    /// Returns whether this is a digit or letter.
     pub(super) fn is_legible(self) -> bool {
         self.0 < UNREAD
     }
@@ -83,7 +83,6 @@ impl Symbol {
         (10..UNREAD).map(Self)
     }
 
-    /// Whether it is a digit.
     pub(super) fn is_digit(self) -> bool {
         self.0 < 10
     }
@@ -96,7 +95,7 @@ impl fmt::Display for Symbol {
     }
 }
 
-/// A text as symbols: separators are left out, whatever is no digit and no letter counts as not read.
+/// Converts `text` to symbols. Separators are skipped, and other non-alphanumeric characters become illegible.
 pub(super) fn symbols(text: &str) -> Vec<Symbol> {
     text.chars()
         .filter(|c| !matches!(c, ' ' | '-' | '/'))
@@ -104,31 +103,31 @@ pub(super) fn symbols(text: &str) -> Vec<Symbol> {
         .collect()
 }
 
-/// What may be read at one place of a number: the probability of each symbol.
+/// The probability distribution of the symbol read at one position of a number.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Character([f64; SYMBOLS]);
 
-/// How sharply the reader sees.
+/// Selects the OCR error model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sight {
-    /// As in a reading that it is sure of.
+    /// The reader is confident.
     Sharp,
-    /// As in the rest of its readings.
+    /// The reader is not confident.
     Blurred,
 }
 
 impl Character {
-    /// Where this character is painted.
+    /// Returns the distribution for a position where `symbol` is painted.
     pub(super) fn painted(symbol: Symbol, sight: Sight) -> Self {
         let row = match sight {
             Sight::Sharp => MATRIX.get(symbol.0).copied(),
             Sight::Blurred => Some(blurred(symbol)),
         };
-        // Only an unread symbol has no row, and nobody paints one.
+        // Only the illegible symbol has no row, and it is never painted.
         Self(row.unwrap_or([1.0 / SYMBOLS as f64; SYMBOLS]))
     }
 
-    /// Where any of these characters is painted, each as likely as the others.
+    /// Returns the distribution for a position where each symbol in `painted` is equally likely.
     pub(super) fn any_of(painted: impl Iterator<Item = Symbol>, sight: Sight) -> Self {
         let mut sum = [0.0; SYMBOLS];
         let mut count = 0.0;
@@ -141,7 +140,7 @@ impl Character {
         Self(sum.map(|total| total / f64::max(count, 1.0)))
     }
 
-    /// The probability that this symbol is read here.
+    /// Returns the probability of reading `symbol` at this position.
     pub(super) fn read_as(&self, symbol: Symbol) -> f64 {
         self.0.get(symbol.0).copied().unwrap_or(0.0)
     }
@@ -163,7 +162,7 @@ static MATRIX: LazyLock<[[f64; SYMBOLS]; UNREAD]> = LazyLock::new(|| {
     matrix
 });
 
-/// A character seen badly: read right, not read, or taken for any other.
+/// Returns the confusion row for a blurred character, where all substitutions are equally likely.
 fn blurred(Symbol(at): Symbol) -> [f64; SYMBOLS] {
     let mut row = [BLURRED_SHARE / (UNREAD - 1) as f64; SYMBOLS];
     row[UNREAD] = UNREAD_SHARE;

@@ -1,11 +1,11 @@
-//! In what way a number that was read differs from the announced one, for the officer.
+//! Describes, for the officer, how the number read by OCR differs from the announced number.
 
 use super::confusion::Symbol;
 
 /// Letters with equal value modulo 11 under ISO 6346; the check digit cannot tell them apart.
 pub(super) const SAME_TO_CHECK_DIGIT: [&str; 10] = ["AKU", "BLV", "CMW", "DNX", "EOY", "FPZ", "GQ", "HR", "IS", "JT"];
 
-/// The rest of a sentence about what was read.
+/// Describes the differences, as a suffix (starting with a colon) for a finding's detail.
 pub(super) fn differences(read: &[Symbol], announced: &[Symbol]) -> String {
     if read.len() != announced.len() {
         return format!(": {} characters instead of {}", read.len(), announced.len());
@@ -68,7 +68,7 @@ mod tests {
                 .chars()
                 .map(|letter| match Iso6346::of(&format!("{letter}SKU1234565")) {
                     Iso6346::Number { expected, .. } => expected,
-                    Iso6346::Other => panic!("{letter} makes a number"),
+                    Iso6346::Other => panic!("expected an ISO 6346 number for {letter}"),
                 })
                 .collect();
             assert!(digits.windows(2).all(|pair| pair[0] == pair[1]), "{group}");

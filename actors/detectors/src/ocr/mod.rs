@@ -1,22 +1,24 @@
-//! The container number that the cameras read, against the one that was announced, and the seal on the doors.
+//! Compares the container number and door seal read by the cameras with those announced.
 //!
-//! # Model of the number
-//! Two explanations of a reading are compared: the announced number is painted on the box, or another one is.
-//! - *The announced number*: it was read with the confusions of optical readers (`confusion`, `alignment`), or whoever
-//!   announced it made a typing error. One look in two hundred shows something else than the number.
-//! - *Another number*: one that any box may have, read in the same way. Its check digit fits in nearly all cases (`numbers`).
-//!   So a digit that fits makes another box likelier, and one that does not a garbled reading.
+//! # Container number model
+//! The model compares two hypotheses about the number painted on the container.
+//! - *The announced number*. Differences come from OCR errors (`confusion`, `alignment`) or a typo in the announcement.
+//!   One read in 200 captures unrelated text.
+//! - *Another container's number*, with the same OCR errors. Its check digit is nearly always valid (`numbers`). A
+//!   mismatch with a valid check digit therefore suggests another container, and one with an invalid digit suggests a
+//!   misread.
 //!
-//! The check digit alone proves little: letters that are equal modulo 11 (`S` and `I`, `M` and `C`, ...) are never told
-//! apart by it, about 2 % of other single errors pass, and some real boxes carry wrong digits.
+//! The check digit alone proves little. It cannot distinguish letters that are equal modulo 11 (`S` and `I`, `M` and
+//! `C`, ...), it misses about 2 % of other single errors, and some real containers carry a wrong digit.
 //!
-//! Candidates of one look are alternatives: at most one is right, so their likelihoods are averaged by the reader's
-//! confidence. What is left of the confidence is doubt: half of it is taken for a number near those that were read, half
-//! says nothing. Several looks at one box share paint, dirt and light. Their log-likelihoods add up, scaled by 1 / (1 + (n - 1) 0.5), which is
-//! right for bell-shaped errors with a correlation of 0.5 (a working value).
+//! The candidates of one read are mutually exclusive, so their likelihoods are averaged, weighted by confidence. Half
+//! of the residual probability is assigned to numbers similar to the candidates, and half is treated as uninformative.
 //!
-//! Some honest boxes come under a wrong number, and many undeclared goods come in the box that was announced, or in one on
-//! which its number was painted. So a match says little, and another number is no proof.
+//! Reads of the same container share paint, dirt and lighting. The sum of their n log-likelihoods is therefore scaled
+//! by 1 / (1 + 0.5 (n - 1)), which is exact for Gaussian errors with an assumed correlation of 0.5.
+//!
+//! Some compliant containers are announced under the wrong number. Undeclared goods often arrive in the announced
+//! container, or in one repainted with its number. A match is therefore weak evidence, and a mismatch is not proof.
 
 mod alignment;
 mod confusion;
@@ -38,27 +40,28 @@ use crate::interpretation::{Interpretation, WEIGHT_CAP, log_sum, milli_decibans}
 /// Name and version of this interpreter.
 pub const VERSION: &str = "ocr-match/2";
 
-/// A look without any text of this confidence, in thousandths, is not taken as read.
+/// A read is ignored unless a candidate has at least this confidence, in thousandths.
 pub const CONFIDENCE_MIN: u32 = 300;
-/// The most looks that are taken together; further ones of a pass add nothing.
+/// Maximum number of camera reads combined per pass. Further reads are ignored.
 pub const LOOKS_MAX: usize = 16;
-/// The most candidates of a look, the surest first.
+/// Maximum candidates per read. The most confident are used.
 const CANDIDATES_MAX: usize = 16;
 
-/// Of honest boxes, those that come under another number than the announced one: mix-ups at the depot. Working value.
+/// Assumed probability that a compliant container is not the announced one, because of a mix-up at the depot.
 const MIXED_UP_SHARE: f64 = 0.002;
-/// Of boxes with undeclared goods, those that are another box than the announced one. No figure is published; half says that
-/// nothing is known.
+/// Probability that a container with undeclared goods is not the announced one. No data is published, so the prior is
+/// uninformative.
 const SWAPPED_SHARE: f64 = 0.5;
-/// Of the doubt that a reader leaves, what says nothing at all; the rest is a number near those that were read. Working value.
+/// Assumed fraction of a read's residual probability that is uninformative. The rest goes to numbers similar to the
+/// candidates.
 const UNRELATED_SHARE: f64 = 0.5;
-/// Correlation of the errors of several looks at one box. Working value.
+/// Assumed correlation between the errors of reads of the same container.
 const LOOKS_CORRELATION: f64 = 0.5;
-/// The explanation that is so many times likelier is taken for the right one.
+/// The likelihood ratio at which a hypothesis is accepted.
 const DECISIVE: f64 = 10.0;
 
-/// Compares what was read in all looks of a pass with what was announced. The order of looks and candidates does not
-/// matter.
+/// Compares all camera reads of a pass with the announced number and declared seals. The order of reads and candidates
+/// does not matter.
 pub fn interpret(recognitions: &[Recognition], announced: &EquipmentId, manifest: &Manifest) -> Interpretation {
     let recognitions = recognitions.get(..LOOKS_MAX).unwrap_or(recognitions);
     let mut seen = number(recognitions, announced);
@@ -71,17 +74,17 @@ pub fn interpret(recognitions: &[Recognition], announced: &EquipmentId, manifest
     seen
 }
 
-/// What one look at the number came to.
+/// One evaluated camera read of the container number.
 struct Look {
-    /// Surest first; ties by text.
+    /// Candidates and their probabilities, most confident first. Ties are ordered by text.
     texts: Vec<(Text, f64)>,
-    /// What the confidences leave.
+    /// One minus the total probability of the candidates.
     doubt: f64,
-    /// The factor of each way in which the announced number may be painted, with the doubt.
+    /// Likelihood ratio for each variant of the announced number, including the residual probability.
     factors: Vec<f64>,
-    /// How much likelier the texts are with the announced number than with another, without the doubt.
+    /// Likelihood ratio of the announced number against another number, excluding the residual probability.
     as_read: f64,
-    /// The announced number itself is among what was read.
+    /// Whether a sufficiently confident candidate equals the announced number.
     exact: bool,
 }
 
@@ -92,7 +95,7 @@ impl Look {
         let mut factors = vec![0.0; numbers.ways().count()];
         let mut as_read = 0.0;
         for (text, share) in &texts {
-            // Parts of a number do not speak for another box.
+            // A partial number is never evidence of a different container.
             let least = if text.is_whole() { 0.0 } else { 1.0 };
             let sharp = numbers.factors(text, Sight::Sharp);
             let blurred = numbers.factors(text, Sight::Blurred);
@@ -127,7 +130,8 @@ fn least_share() -> f64 {
     f64::from(CONFIDENCE_MIN) / 1_000.0
 }
 
-/// The texts of a look with the probability of each, and what they leave; none if nothing was read surely enough.
+/// Returns the legible candidates with their probabilities, and the residual probability. Returns `None` if no
+/// candidate is confident enough.
 fn texts(candidates: &[Candidate]) -> Option<(Vec<(Text, f64)>, f64)> {
     let mut legible: Vec<(Text, f64)> = candidates
         .iter()
@@ -144,7 +148,7 @@ fn texts(candidates: &[Candidate]) -> Option<(Vec<(Text, f64)>, f64)> {
     if legible.first().is_none_or(|(_, share)| *share < least_share()) {
         return None;
     }
-    // Readers that give each candidate a confidence of its own may promise more than certainty.
+    // If a reader scores candidates independently, the confidences can sum to more than 1.
     let total: f64 = legible.iter().map(|(_, share)| share).sum::<f64>().max(1.0);
     for (_, share) in &mut legible {
         *share /= total;
@@ -159,7 +163,7 @@ fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretati
         .iter()
         .filter_map(|recognition| Look::new(&recognition.candidates, &numbers))
         .collect();
-    // Sums of floats depend on their order, and what a pass comes to must not.
+    // Floating-point sums depend on order, so sort to make the result independent of the input order.
     looks.sort_by(|a, b| {
         a.texts
             .iter()
@@ -179,7 +183,7 @@ fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretati
     let announced_ratio = combine(&looks, &numbers);
     let comparable = Iso6346::of(announced.as_str()) != Iso6346::Other;
     let (ability, findings) = judge(&looks, announced_ratio.exp(), announced, &numbers, comparable);
-    // Where the announced id is of another kind, such as a trailer's plate, another number proves nothing.
+    // If the announced id is not a container number (a trailer's plate, for example), a mismatch is not evidence.
     let high = if comparable { WEIGHT_CAP } else { 0 };
     let weight = milli_decibans(log_ratio(announced_ratio), -WEIGHT_CAP, high);
     Interpretation {
@@ -189,8 +193,8 @@ fn number(recognitions: &[Recognition], announced: &EquipmentId) -> Interpretati
     }
 }
 
-/// How much likelier all looks together are if the announced number is painted, mistyped or not, than if another is: natural
-/// logarithm.
+/// Returns the natural log-likelihood ratio of the announced number (possibly mistyped) against another number, over
+/// all reads.
 fn combine(looks: &[Look], numbers: &Numbers) -> f64 {
     let scale = scale(looks.len());
     let ways: Vec<f64> = numbers
@@ -207,18 +211,18 @@ fn combine(looks: &[Look], numbers: &Numbers) -> f64 {
     log_sum(&ways)
 }
 
-/// What the sum of so many log-likelihoods is scaled with, because their errors are not independent.
+/// Returns the factor that discounts a sum of log-likelihoods for correlated errors.
 fn scale(looks: usize) -> f64 {
     1.0 / (1.0 + (looks.max(1) - 1) as f64 * LOOKS_CORRELATION)
 }
 
-/// Natural-log likelihood ratio of undeclared goods, from that of the announced number.
+/// Converts the natural log-likelihood ratio of the announced number into that of undeclared goods.
 fn log_ratio(announced: f64) -> f64 {
     let honest = log_sum(&[(1.0 - MIXED_UP_SHARE).ln() + announced, MIXED_UP_SHARE.ln()]);
     log_sum(&[(1.0 - SWAPPED_SHARE).ln(), SWAPPED_SHARE.ln() - honest])
 }
 
-/// Whether the number was seen, and what the officer should know.
+/// Returns how clearly the number was read, and the findings for the officer.
 fn judge(
     looks: &[Look],
     ratio: f64,

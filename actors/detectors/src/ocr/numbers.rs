@@ -1,5 +1,5 @@
-//! Which numbers may be painted on a box: the announced one, the announced one as it was before somebody mistyped it, another
-//! box's.
+//! Models the number painted on a container: the announced number, a variant one typo away, or another container's
+//! number.
 
 use std::fmt;
 
@@ -8,30 +8,30 @@ use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use super::alignment::likelihood;
 use super::confusion::{Character, Sight, Symbol, symbols};
 
-/// Of announced numbers, those with a typing error: one digit or letter for another, or two neighbours exchanged. Working
-/// value.
+/// Assumed probability that an announced number has a typo: one substitution, or one transposition of adjacent
+/// characters.
 const MISTYPED_SHARE: f64 = 0.003;
-/// Of typing errors, those that exchange neighbours. Working value.
+/// Assumed fraction of typos that are transpositions.
 const EXCHANGED_SHARE: f64 = 0.4;
-/// Of boxes that come in the place of another, those of the same owner: yards keep owners together. Working value.
+/// Assumed probability that a swapped container has the same owner. Yards group containers by owner.
 const SAME_OWNER_SHARE: f64 = 0.1;
-/// Of real boxes, those whose painted number has the check digit of ISO 6346. Some were given other digits.
+/// Probability that a real container has a valid ISO 6346 check digit. Some were assigned a wrong one.
 const CHECK_DIGIT_HOLDS: f64 = 0.98;
-/// Of numbers, those that are read without an error (gate readers: 95 % at least, usually 98 to 99 %).
+/// Probability of reading a number without error. Gate readers achieve at least 95 %, and typically 98 to 99 %.
 const READ_WHOLE: f64 = 0.97;
-/// Of whole numbers that were read of real boxes, those whose check digit fits: errors leave one in ten right by chance.
+/// Probability that a complete read of a real container has a valid check digit. One erroneous read in ten is valid by
+/// chance.
 const FITS_AS_READ: f64 = CHECK_DIGIT_HOLDS * READ_WHOLE + (1.0 - CHECK_DIGIT_HOLDS * READ_WHOLE) / 10.0;
-/// Of looks, those in which something else than the number was read for it: another number in view, or a garbled text.
-/// Working value: one look in two hundred.
+/// Assumed probability that a read captures stray text, such as another number in view or garbage.
 const STRAY_SHARE: f64 = 0.005;
-/// What a stray text is: a real number of something else, a text in the shape of a number, any text. Working values.
+/// Assumed mix of stray texts: real numbers, texts in the format of a number, and arbitrary texts.
 const STRAY_REAL: f64 = 0.45;
 const STRAY_SHAPED: f64 = 0.45;
 const STRAY_ANY: f64 = 0.1;
-/// Lengths that any text may have, each as likely as the others.
+/// The number of equally likely lengths of an arbitrary text.
 const LENGTHS: f64 = 17.0;
 
-/// One way in which the announced number may stand on the box, with the probability of it.
+/// A hypothesis about the painted number, with its prior probability.
 struct Painted {
     share: f64,
     sharp: Vec<Character>,
@@ -55,25 +55,24 @@ impl Painted {
     }
 }
 
-/// A text that was read.
+/// A parsed OCR result.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Text {
-    /// Its symbols.
     pub(super) symbols: Vec<Symbol>,
-    /// Whether its check digit fits; none if it is no whole ISO 6346 number.
+    /// `None` unless the text is a complete ISO 6346 number.
     pub(super) check_digit: Option<CheckDigit>,
 }
 
-/// What the check digit of a whole number says.
+/// The result of verifying a complete number's check digit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CheckDigit {
-    /// What it should be.
+    /// The digit computed from the rest of the number.
     pub(super) expected: u8,
-    /// It is that.
+    /// Whether the digit that was read equals `expected`.
     pub(super) fits: bool,
 }
 
-/// A text with more symbols is no number, however it is read.
+/// A longer text cannot be a container number, even allowing for OCR errors.
 const SYMBOLS_MAX: usize = 24;
 /// A number has eleven characters; one may be missing.
 const LEGIBLE_MIN: usize = 10;
@@ -85,7 +84,7 @@ impl fmt::Display for Text {
 }
 
 impl Text {
-    /// Reads a text as a reader sends it. None if no character of it is legible, or it is far too long to be a number.
+    /// Parses raw OCR output. Returns `None` if it has no legible character or is far too long to be a number.
     pub(super) fn of(text: &str) -> Option<Self> {
         let symbols = symbols(text);
         if symbols.len() > SYMBOLS_MAX || !symbols.iter().any(|symbol| symbol.is_legible()) {
@@ -103,19 +102,18 @@ impl Text {
         Some(Self { symbols, check_digit })
     }
 
-    /// Whether nothing but the places of a few characters is missing from a whole number. Parts of a number may excuse a box,
-    /// but they cannot tell another box from a bad picture.
+    /// Returns whether enough characters are legible to treat this as a complete number. A partial number can support a
+    /// match, but cannot distinguish another container from a poor image.
     pub(super) fn is_whole(&self) -> bool {
         self.legible() >= LEGIBLE_MIN
     }
 
-    /// How many of its symbols name a character.
     fn legible(&self) -> usize {
         self.symbols.iter().filter(|symbol| symbol.is_legible()).count()
     }
 }
 
-/// What may be painted on the box that was announced under a number.
+/// All hypotheses about the painted number, given the announced one.
 pub(super) struct Numbers {
     symbols: Vec<Symbol>,
     announced: Vec<Painted>,
@@ -124,7 +122,7 @@ pub(super) struct Numbers {
 }
 
 impl Numbers {
-    /// For this announced number. Where an ISO 6346 number was announced without its check digit, it is put there.
+    /// Builds the model for `announced`. Appends the check digit if an ISO 6346 number lacks one.
     pub(super) fn new(announced: &EquipmentId) -> Self {
         let mut text = announced.as_str().to_owned();
         let shape = Iso6346::of(&text);
@@ -144,20 +142,20 @@ impl Numbers {
         }
     }
 
-    /// The announced number itself, with its check digit.
+    /// Returns the announced number, including its check digit.
     pub(super) fn symbols(&self) -> &[Symbol] {
         &self.symbols
     }
 
-    /// The ways in which the announced number may stand on the box: their probabilities, which add up to 1.
+    /// Returns the prior probability of each variant of the announced number. They sum to 1.
     pub(super) fn ways(&self) -> impl Iterator<Item = f64> {
         self.announced.iter().map(|painted| painted.share)
     }
 
-    /// For each way: how much likelier the text is with it than with another box's number. A factor.
+    /// Returns the likelihood ratio of `text` for each variant, against another container's number.
     pub(super) fn factors(&self, text: &Text, sight: Sight) -> Vec<f64> {
         let shaped = self.shaped(text, sight);
-        // A blurred reading keeps the check digit no more often than chance does.
+        // In a blurred read, the check digit is valid only by chance.
         let real = match (sight, text.check_digit) {
             (Sight::Sharp, Some(digit)) => shaped * check_digit_factor(digit),
             _ => shaped,
@@ -171,7 +169,7 @@ impl Numbers {
             .collect()
     }
 
-    /// The likelihood of a text with another number of ISO 6346, whatever its check digit.
+    /// Returns the likelihood of `text` given another ISO 6346 number, ignoring the check digit.
     fn shaped(&self, text: &Text, sight: Sight) -> f64 {
         let any = likelihood(self.any_owner.places(sight), &text.symbols);
         match &self.same_owner {
@@ -181,8 +179,7 @@ impl Numbers {
     }
 }
 
-/// How much likelier than among texts of ten equally likely check digits one that fits, or does not, is among those read of real
-/// boxes.
+/// Returns the likelihood ratio of this check digit result for a real container, against a uniformly random digit.
 fn check_digit_factor(digit: CheckDigit) -> f64 {
     if digit.fits {
         FITS_AS_READ * 10.0
@@ -191,13 +188,14 @@ fn check_digit_factor(digit: CheckDigit) -> f64 {
     }
 }
 
-/// The likelihood of a text as one of all texts.
+/// Returns the likelihood of `text` as a uniformly random string.
 fn any_text(text: &Text) -> f64 {
     let each = 1.0 / (Symbol::digits().count() + Symbol::letters().count()) as f64;
     text.symbols.iter().map(|_| each).product::<f64>() / LENGTHS
 }
 
-/// A number of ISO 6346: three letters, U, six digits and a check digit, of this owner and category or of any.
+/// Returns the pattern of an ISO 6346 number: three letters, U, six digits and a check digit. `owner`, if given, fixes
+/// the owner code and category.
 fn number_of(owner: Option<&[Symbol]>, sight: Sight) -> Vec<Character> {
     let letters = match owner {
         Some(owner) => owner.iter().map(|letter| Character::painted(*letter, sight)).collect(),
@@ -211,7 +209,7 @@ fn number_of(owner: Option<&[Symbol]>, sight: Sight) -> Vec<Character> {
     letters.into_iter().chain(std::iter::repeat_n(digit, 7)).collect()
 }
 
-/// The number as it is announced, and every number that one typing error makes it of.
+/// Returns the announced number and all variants that are one typo away.
 fn ways(announced: &[Symbol]) -> Vec<Painted> {
     let plain = |symbols: &[Symbol], sight: Sight| -> Vec<Character> {
         symbols
@@ -259,7 +257,7 @@ mod tests {
         Numbers::new(&EquipmentId::new(announced).unwrap())
     }
 
-    /// How much likelier the text is with the announced number, mistyped or not, than with another.
+    /// Returns the likelihood ratio of `text` for the announced number (possibly mistyped), against another number.
     fn factor(announced: &str, text: &str) -> f64 {
         let numbers = numbers(announced);
         let factors = numbers.factors(&Text::of(text).unwrap(), Sight::Sharp);
@@ -276,7 +274,7 @@ mod tests {
 
     #[test]
     fn one_wrong_character_is_a_misreading_and_another_number_is_another_box() {
-        // A box of the same owner has this serial once in a million.
+        // Another container of the same owner has a one-in-a-million chance of having this serial.
         assert!(factor("CBHU6192031", "CBHU6192031") > 1e6);
         assert!(factor("CBHU619203", "CBHU6192031") > 1e6);
         for text in ["CBHU6I92031", "CBHU6192038", "CBHU619203", "CBHU6192O31"] {
@@ -297,15 +295,15 @@ mod tests {
 
     #[test]
     fn a_mistyped_number_is_more_likely_than_another_box_with_nearly_the_same_number() {
-        // Neighbours exchanged, which a camera hardly does; the digit does not fit then.
+        // A transposition, which OCR rarely produces. It also invalidates the check digit.
         assert!(factor("CBHU6192031", "CBHU6129031") > 10.0);
     }
 
     #[test]
     fn a_sister_of_the_same_owner_is_told_from_a_misreading_by_its_check_digit() {
-        // Serial 619205 instead of 619203: two digits differ, and the digit fits.
+        // Serial 619205 instead of 619203, with a valid check digit, so two digits differ.
         let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619205") else {
-            panic!("a number")
+            panic!("expected an ISO 6346 number")
         };
         let sister = factor("CBHU6192031", &format!("CBHU619205{expected}"));
         assert!(sister < 1.0, "{sister}");

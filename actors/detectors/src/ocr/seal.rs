@@ -1,11 +1,11 @@
-//! The seal on the doors, against the seals that were declared.
+//! Compares the seal on the container doors with the declared seals.
 //!
-//! Whoever puts drugs into a box on its way must open the doors, and so break a seal; many close it again with a copy of the same
-//! number, which no camera notices. Goods are mostly undeclared from the start, under the right seal. Honest boxes get other
-//! seals too: customs and veterinary offices on the way open boxes and seal them again, and clerks mistype. All shares
-//! are working values: no figures are published.
+//! Smugglers who add drugs in transit must break the seal, although many replace it with a clone that cameras cannot
+//! detect. Undeclared goods are usually loaded at origin, under the declared seal. Compliant containers can also have a
+//! mismatched seal, after a customs or veterinary inspection en route or because of a typo. All probabilities are
+//! assumptions, since no data is published.
 //!
-//! Several looks show one seal, and their errors depend on each other: of all looks the one that speaks most for a threat counts.
+//! Reads of the same seal have correlated errors, so only the most suspicious read is used.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -18,19 +18,19 @@ use super::numbers::Text;
 use super::{DECISIVE, texts};
 use crate::interpretation::{WEIGHT_CAP, milli_decibans};
 
-/// Of honest boxes with declared seals, those that carry another seal.
+/// Probability that a compliant container's seal differs from those declared.
 const HONEST_OTHER: f64 = 0.03;
-/// Of honest boxes with declared seals, those whose seal is broken or gone.
+/// Probability that a compliant container's declared seal is broken or missing.
 const HONEST_OPEN: f64 = 0.005;
-/// Seal numbers that are compared: a declaration may name a hundred.
+/// Maximum number of declared seals to compare. A declaration can list a hundred.
 const SEALS_MAX: usize = 16;
 
-/// What boxes of a family show.
+/// Seal anomaly rates for containers that carry a threat of `family`.
 struct Habit {
     family: ThreatFamily,
-    /// Another seal than any that was declared.
+    /// Probability that the seal matches none of those declared.
     other: f64,
-    /// A seal that is broken or gone.
+    /// Probability that the seal is broken or missing.
     open: f64,
 }
 
@@ -47,12 +47,10 @@ const HABITS: [Habit; 2] = [
     },
 ];
 
-/// What the seal comes to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct Seals {
-    /// Weight for each family that the seal speaks about, milli-decibans.
+    /// Weight for each affected threat family, in milli-decibans.
     pub(super) weights: Vec<(ThreatFamily, i32)>,
-    /// What the officer should know.
     pub(super) findings: Vec<Finding>,
 }
 
@@ -62,7 +60,7 @@ impl Seals {
     }
 }
 
-/// Compares what was seen of the seal with what was declared. Without a declared seal there is nothing to compare with.
+/// Compares the seal readings with the declared seals. Returns empty evidence if none was declared.
 pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> Seals {
     let declared: Vec<Text> = manifest
         .seals
@@ -78,7 +76,7 @@ pub(super) fn interpret(recognitions: &[Recognition], manifest: &Manifest) -> Se
         .filter_map(|recognition| recognition.seal.as_ref())
         .map(|seal| look(seal, &declared))
         .collect();
-    // Ties by what is said, so that the order of looks does not matter.
+    // Break ties by findings, so that the input order does not matter.
     looks.sort_by(|a, b| {
         b.heaviest()
             .cmp(&a.heaviest())
@@ -112,7 +110,7 @@ fn look(seal: &SealReading, declared: &[Text]) -> Seals {
             findings: vec![Finding::new(FindingCode::SealUnreadable, "seal", detail)],
         };
     };
-    // How much likelier what was read is with a declared seal than with any other; doubt says nothing.
+    // Likelihood ratio of a declared seal against any other. The residual probability has a neutral ratio of 1.
     let as_read: f64 = read.iter().map(|(text, share)| share * factor(text, declared)).sum();
     let ratio = as_read + doubt;
     let mut findings = Vec::new();
@@ -137,7 +135,7 @@ fn weights(ratio: impl Fn(&Habit) -> f64) -> Vec<(ThreatFamily, i32)> {
         .collect()
 }
 
-/// Another seal has any letters and digits, as many as were read.
+/// Returns the likelihood ratio of `text` for a declared seal, against a random alphanumeric seal of the same length.
 fn factor(text: &Text, declared: &[Text]) -> f64 {
     let painted = |seal: &Text| -> Vec<Character> {
         seal.symbols

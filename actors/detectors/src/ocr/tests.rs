@@ -32,8 +32,8 @@ fn of_one(text: &str, confidence: u32, announced: &str) -> (i32, Ability, Vec<Fi
 
 #[test]
 fn the_announced_number_speaks_a_little_against_another_box() {
-    // Half of undeclared goods would come in another box: a match halves the odds, whatever the reader's doubt, because no
-    // other box has this very number.
+    // Half of undeclared goods are assumed to arrive in a swapped container, so a match halves the odds. Confidence
+    // does not matter, because no other container has this exact number.
     for confidence in [500, 1_000] {
         assert_eq!(
             of_one("CBHU 619203-1", confidence, "CBHU6192031"),
@@ -52,7 +52,8 @@ fn a_number_with_remainder_ten_and_digit_zero_is_as_good_as_any() {
 
 #[test]
 fn a_single_wrong_character_is_a_misreading_also_where_the_check_digit_is_blind() {
-    // S read as I: the digit still fits. No box is swapped for one whose number differs in one letter by chance.
+    // Reading S as I leaves the check digit valid, but a swapped container is very unlikely to differ by just one
+    // letter.
     for read in ["MIKU1234565", "M5KU1234565", "MSKU1234S65", "MSKU1234665"] {
         let (weight, ability, codes) = of_one(read, 950, "MSKU1234565");
         assert!((-3_011..-2_000).contains(&weight), "{read}: {weight}");
@@ -64,7 +65,7 @@ fn a_single_wrong_character_is_a_misreading_also_where_the_check_digit_is_blind(
 #[test]
 fn a_sister_of_the_same_owner_is_held_for_another_box_if_its_check_digit_fits() {
     let Iso6346::Number { expected, .. } = Iso6346::of("CBHU619757") else {
-        panic!("a number")
+        panic!("expected an ISO 6346 number")
     };
     let (weight, _, codes) = of_one(&format!("CBHU619757{expected}"), 980, "CBHU6192031");
     assert!(weight > 10_000, "{weight}");
@@ -144,13 +145,13 @@ fn doubt_takes_weight_from_another_number() {
 
 #[test]
 fn candidates_of_one_look_are_alternatives() {
-    // The announced number among them explains the look, even if another text is surer.
+    // The announced number matches even if another candidate has higher confidence.
     let both = recognition(&[("TTNU4873285", 600), ("CBHU6192031", 380)]);
     assert_eq!(of_looks(&[both], "CBHU6192031"), (-3_010, Ability::Clear, vec![]));
-    // As a faint second it still does, but somebody should look.
+    // If it matches only with low confidence, the result is degraded.
     let faint = recognition(&[("TTNU4873285", 900), ("CBHU6192031", 60)]);
     assert_eq!(of_looks(&[faint], "CBHU6192031").1, Ability::Degraded);
-    // The same text twice is no second witness.
+    // A repeated candidate is not independent evidence.
     let once = of_one("TTNU4873285", 900, "CBHU6192031").0;
     let twice = recognition(&[("TTNU4873285", 450), ("TTNU 487328-5", 450)]);
     assert!((of_looks(&[twice], "CBHU6192031").0 - once).abs() <= 1);

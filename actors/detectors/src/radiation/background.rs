@@ -1,33 +1,33 @@
-//! The count rate without a source, and how well it is known.
+//! Estimates background count rates and their uncertainty.
 
 use portcullis_domain::reading::RadiationSample;
 
 use super::{Counted, SampleCounts};
 
-/// A background may be off by this share, even if measured with many counts: weather, season, what stands nearby.
+/// Relative systematic error of a measured background, caused by weather, season and nearby objects.
 pub(super) const SYSTEMATIC: f64 = 0.02;
-/// The same for a background that was taken from the pass itself, with the vehicle near or in the portal.
+/// Relative systematic error of a background estimated from the pass, with the vehicle in or near the portal.
 const SYSTEMATIC_PASS: f64 = 0.10;
-/// How many samples at either end of a pass may be quiet.
+/// Maximum number of samples at each end of a pass that are used to estimate the background.
 const END_SAMPLES: usize = 8;
 
 /// A count rate.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Rate {
-    /// Counts per second of live time, all detectors together.
+    /// Counts per second of live time, summed over all detectors.
     pub cps: f64,
-    /// Relative standard deviation: counting and systematic together.
+    /// Relative standard deviation, combining counting and systematic error.
     pub relative_sigma: f64,
-    /// How many detectors counted.
+    /// The number of contributing detectors.
     pub detectors: u16,
 }
 
-/// Where a background comes from.
+/// The source of a background estimate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
-    /// From a measurement of its own.
+    /// A dedicated background measurement.
     Measured,
-    /// From the quieter end of the pass.
+    /// The end of the pass with the lower count rate.
     Pass,
 }
 
@@ -38,23 +38,24 @@ pub struct Background {
     pub gamma: Option<Rate>,
     /// Neutron rate.
     pub neutron: Option<Rate>,
-    /// Where it comes from.
+    /// The source of the estimate.
     pub origin: Origin,
 }
 
 impl Background {
-    /// The background that these samples of an empty portal show; none if they show no usable rate.
+    /// Estimates the background from samples of an empty portal. Returns `None` if they give no usable rate.
     pub fn measured<'s>(samples: impl IntoIterator<Item = &'s RadiationSample>) -> Option<Self> {
         Self::of(samples.into_iter().map(SampleCounts::of), SYSTEMATIC, Origin::Measured)
     }
 
-    /// The background at the quieter end of a pass; none before a pass has a few samples with counts.
+    /// Estimates the background from the quieter end of a pass. Returns `None` until both ends have samples with
+    /// counts.
     pub fn from_quiet_ends(samples: &[RadiationSample]) -> Option<Self> {
         let counted: Vec<SampleCounts> = samples.iter().map(SampleCounts::of).collect();
         Self::from_quiet_counts(&counted)
     }
 
-    /// The same from what was counted.
+    /// Like `from_quiet_ends`, but takes per-sample totals.
     pub(super) fn from_quiet_counts(samples: &[SampleCounts]) -> Option<Self> {
         let count = END_SAMPLES.min(samples.len() / 2);
         if count == 0 {
@@ -73,14 +74,15 @@ impl Background {
             gamma.extend(sample.gamma);
             neutron.extend(sample.neutron);
         }
-        // No gamma counts at all is a dead detector and not a quiet place; neutrons may well be none for seconds.
+        // Zero gamma counts indicate a dead detector. Zero neutron counts over several seconds are normal.
         let gamma = rate(&gamma, systematic, 0.0).filter(|rate| rate.cps > 0.0);
         let neutron = rate(&neutron, systematic, 0.5);
         (gamma.is_some() || neutron.is_some()).then_some(Self { gamma, neutron, origin })
     }
 }
 
-/// Counts over live time. `prior` counts are added, so that no counts do not make a rate of nothing (Jeffreys: 1/2).
+/// Returns total counts divided by live time. Adds `prior` pseudo-counts (1/2 for the Jeffreys prior), so that zero
+/// counts need not give a zero rate.
 fn rate(samples: &[Counted], systematic: f64, prior: f64) -> Option<Rate> {
     let live: f64 = samples.iter().map(|sample| sample.live_us as f64 / 1e6).sum();
     if live <= 0.0 {

@@ -1,33 +1,33 @@
-//! Counts of a pass against their background, which is looked for in the pass itself where none was measured.
+//! Compares the counts of a pass with the background. If no background was measured, it is estimated from the pass.
 
 use super::scan::{Hypotheses, Scan};
 use super::{Background, SampleCounts};
 
-/// How many samples a background may be looked for in.
+/// Maximum number of samples buffered to estimate the background.
 pub(super) const SEARCH_SAMPLES: usize = 240;
 
-/// Which of the kinds of counts are weighed.
+/// Selects the counts that contribute evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Weighed {
     /// Gamma and neutron counts.
     Both,
-    /// Neutrons alone. Gamma counts still tell which end of the pass is the quieter one.
+    /// Neutrons only. Gamma counts are still used to pick the quieter end of the pass.
     Neutrons,
 }
 
-/// Everything that follows from the samples so far and the background that is known by now.
+/// Running analysis of the samples so far, against the current background estimate.
 #[derive(Debug, Clone)]
 pub(super) struct Counting {
     weighed: Weighed,
     planned: usize,
     measured: Option<Background>,
-    /// The samples, as long as a background has to be looked for in them.
+    /// Samples buffered to estimate the background. `None` if the measured background is sufficient.
     pub(super) searched: Option<Vec<SampleCounts>>,
     pub(super) background: Option<Background>,
     pub(super) view: View,
 }
 
-/// What samples come to against one background.
+/// Statistics accumulated against one background estimate.
 #[derive(Debug, Clone)]
 pub(super) struct View {
     pub(super) gamma: Option<Scan>,
@@ -40,7 +40,7 @@ pub(super) struct View {
 }
 
 impl Counting {
-    /// Nothing yet. What `measured` does not tell is looked for in the pass.
+    /// Creates an empty analysis. Rates missing from `measured` are estimated from the pass.
     pub(super) fn new(measured: Option<Background>, planned: usize, weighed: Weighed) -> Self {
         let complete = measured.is_some_and(|measured| {
             measured.neutron.is_some() && (weighed == Weighed::Neutrons || measured.gamma.is_some())
@@ -68,7 +68,8 @@ impl Counting {
                 }),
                 (measured, found) => measured.or(found),
             };
-            // As long as the beginning is the quieter end, what was made of the samples so far holds.
+            // Replay the earlier samples only if the estimate changed. It is stable while the start of the pass is the
+            // quieter end.
             if background != self.background {
                 self.view = View::new(background.as_ref(), self.planned, self.weighed);
                 let (_, before) = samples.split_last().unwrap_or((&counted, &[]));
@@ -81,12 +82,12 @@ impl Counting {
         self.view.push(&counted, self.background.as_ref());
     }
 
-    /// Neutrons a second without a source, if their background was measured.
+    /// Returns the measured neutron background, in counts per second.
     pub(super) fn neutrons_measured(&self) -> Option<f64> {
         self.measured?.neutron.map(|rate| rate.cps)
     }
 
-    /// The same if the pass itself had to tell it.
+    /// Returns the neutron background estimated from the pass, in counts per second, or `None` if one was measured.
     pub(super) fn neutrons_from_pass(&self) -> Option<f64> {
         let found = self.background?.neutron?;
         self.neutrons_measured().is_none().then_some(found.cps)

@@ -1,33 +1,34 @@
-//! Gross gamma and neutron counts of a portal to weights for nuclear material, sample by sample.
+//! Converts a portal's gross gamma and neutron counts into weights of evidence for nuclear material, sample by sample.
 //!
-//! # What is compared
-//! Either nuclear material out of control is in the container, or it is not. Both hypotheses know that
-//! - the vehicle shadows the background it stands in, by an unknown share up to about 50 %, and weather
-//!   lifts it by a few percent: a multiplier over the expected background, different in each window;
-//! - the container may hold something else that radiates: about 4 % of boxes alarm a portal, nearly all from natural
-//!   radioactivity in the goods, at up to about twice the background; and rarely a legal or forgotten source (medicine,
-//!   gauges, contaminated scrap) of any strength;
-//! - neutrons are few and overdispersed: cosmic rays make more of them in heavy cargo ("ship effect"; Kouzes et al.,
-//!   Nucl. Instrum. Methods A 587 (2008) 89).
+//! # Hypotheses
+//! The container either does or does not hold nuclear material outside regulatory control. Both hypotheses model these
+//! effects:
+//! - The vehicle blocks (shadows) an unknown fraction of the background, up to about 50 %, and weather raises it by a
+//!   few percent. This is modelled as a background multiplier that differs in each time window.
+//! - The container may hold another source. About 4 % of containers alarm a portal, nearly all because of natural
+//!   radioactivity in the goods, at up to about twice the background. Legal or orphan sources (medical, gauges,
+//!   contaminated scrap) are rare and can have any strength.
+//! - Neutron counts are low and overdispersed, because cosmic rays produce extra neutrons in heavy cargo ("ship
+//!   effect"; Kouzes et al., Nucl. Instrum. Methods A 587 (2008) 89).
 //!
-//! Nuclear material may also be too well shielded to be seen at all. Its strength, if seen, is log-uniform.
+//! Nuclear material may be shielded beyond detection. Otherwise its strength has a log-uniform prior.
 //!
-//! # How
-//! When the source passes is unknown. So the likelihood ratio of every window of 1, 4 and 16 samples is *averaged* over
-//! all windows, and not the largest taken: its expectation without a source stays 1 however long the pass lasts, and a
-//! longer pass buys no evidence. Windows that the pass has not reached yet count as 1.
+//! # Method
+//! The time at which a source passes is unknown, so the likelihood ratio is *averaged*, rather than maximised, over all
+//! windows of 1, 4 and 16 samples. Without a source its expectation is then 1, regardless of the length of the pass.
+//! Future windows have a neutral ratio of 1.
 //!
 //! # Alarms
-//! A gamma alarm is raised by the five-sigma rule of portal monitors, by one panel, by a peak within the vehicle's shadow, or by
-//! the ratio of low to high energies. When the pass has ended, either the declared goods explain it, by intensity, extent and
-//! energy, or it weighs at least [`UNEXPLAINED_WEIGHT`]. Gamma counts without an unexplained alarm weigh too little to hold a
-//! container.
+//! A gamma alarm is raised by the standard five-sigma rule, an excess in one panel, a peak within the vehicle's shadow,
+//! or the ratio of low to high energies. At the end of the pass, an alarm gets at least [`UNEXPLAINED_WEIGHT`] unless
+//! the declared goods explain its intensity, extent and energy. Without an unexplained alarm, the gamma weight is too
+//! low to hold a container.
 //!
-//! # What limits the weight
-//! Gross gamma counts cannot tell nuclear material from natural radioactivity (gross counts of shielded uranium lie
-//! between those of shielded and bare potassium), so gamma alone never weighs more than [`GAMMA_CAP`]. Harmless neutron
-//! sources are rare, so neutrons may weigh more. Seeing nothing weighs little, because shielding is easy. Gross counts
-//! never claim that something was shielded: a low count may be heavy, honest cargo.
+//! # Weight limits
+//! Gross gamma counts cannot distinguish nuclear material from natural radioactivity (shielded uranium lies between
+//! shielded and bare potassium), so their weight is capped at [`GAMMA_CAP`]. Neutrons can have a higher weight, because
+//! benign neutron sources are rare. The absence of a signal is weak evidence, because shielding is easy. Low counts are
+//! never taken as a sign of shielding, since heavy compliant cargo also causes them.
 
 mod background;
 mod counting;
@@ -51,64 +52,64 @@ use gross::{Monitor, Verdict};
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiation-gross/2";
 
-/// The most that gross gamma counts weigh for nuclear material, milli-decibans.
+/// Maximum weight of gross gamma counts for nuclear material, in milli-decibans.
 pub const GAMMA_CAP: i32 = 15_000;
 
-/// The least that a pass weighs with a neutron alarm, or a gamma alarm that nothing explains, milli-decibans.
+/// Minimum weight of a pass with a neutron alarm or an unexplained gamma alarm, in milli-decibans.
 pub const UNEXPLAINED_WEIGHT: i32 = 13_000;
 
-/// The most that gamma counts weigh without such an alarm.
+/// Maximum weight of gamma counts without an unexplained alarm.
 const QUIET_CAP: i32 = 2_000;
 
-/// How many samples a pass is taken to have if nobody says: 16 s at 4 Hz.
+/// Default expected number of samples per pass: 16 s at 4 Hz.
 pub const PLANNED_SAMPLES: usize = 64;
 
-/// With less than this share of the time live, counts are too distorted to call the view clear.
+/// Below this ratio of live time to real time, counts are too distorted for a clear result.
 const LIVE_SHARE_CLEAR: f64 = 0.5;
-/// Evidence of the neutron counts, as a natural log, at which an alarm is noted: 1,000 to 1.
+/// The natural log-likelihood ratio that raises a neutron alarm: 1,000 to 1.
 const NEUTRON_ALARM: f64 = 6.9;
 
 /// Counts of all detectors of one kind in one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Counted {
     counts: u64,
-    /// Time in which a detector could count, mean over the detectors, microseconds.
+    /// Mean live time of the detectors, in microseconds.
     live_us: u64,
-    /// Length of the interval, microseconds.
+    /// Duration of the interval, in microseconds.
     real_us: u64,
     detectors: u16,
 }
 
-/// What both kinds of detectors counted in one sample.
+/// The gamma and neutron totals of one sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct SampleCounts {
     gamma: Option<Counted>,
     neutron: Option<Counted>,
 }
 
-/// What is known after a sample.
+/// The cumulative result after a sample.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Weight of everything so far, milli-decibans.
+    /// Weights of all samples so far, in milli-decibans.
     pub weights: Weights,
-    /// How well the portal could see. Shielded as long as the vehicle is passing: what has not been before the portal yet
-    /// was not seen, however clear the rest is.
+    /// The quality of the measurement. Remains `Shielded` until the pass ends, because part of the vehicle has not been
+    /// measured yet.
     pub ability: Ability,
 }
 
-/// Interprets a pass while it happens.
+/// Interprets the gross counts of a pass incrementally.
 #[derive(Debug, Clone)]
 pub struct RadiationInterpreter {
     counting: Counting,
     monitor: Monitor,
-    /// A gamma detector has counted something. A portal that has not is dead.
+    /// Whether any gamma counts were recorded. If not, the portal is considered dead.
     gamma_counted: bool,
-    /// What the gamma counts come to, once the vehicle is through.
+    /// The gamma result. Set when the pass ends.
     verdict: Option<Verdict>,
 }
 
 impl Counted {
-    /// What the detectors of one kind counted; none if there is no such detector.
+    /// Sums the detectors of `kind`. Returns `None` if there are none.
     fn of(sample: &RadiationSample, kind: RadiationKind) -> Option<Self> {
         let of_kind = || sample.detectors.iter().filter(|detector| detector.kind == kind);
         let detectors = u16::try_from(of_kind().count()).unwrap_or(u16::MAX);
@@ -137,9 +138,9 @@ impl SampleCounts {
 }
 
 impl RadiationInterpreter {
-    /// Starts a pass of which only the summed background is known, and no declared goods. Without a background it is looked
-    /// for in the quiet ends of the pass, which costs certainty and is a finding. `planned` is how many samples the pass is
-    /// expected to have; more may come.
+    /// Starts a pass with only a total background rate and no declared goods. If `background` is `None`, it is
+    /// estimated from the ends of the pass, which adds uncertainty and a finding. `planned` is the expected number of
+    /// samples, not a limit.
     pub fn new(background: Option<Background>, planned: usize) -> Self {
         let measured = background.filter(|background| background.origin == Origin::Measured);
         Self {
@@ -150,8 +151,8 @@ impl RadiationInterpreter {
         }
     }
 
-    /// Starts a pass with samples of the empty portal, which may be none, so that each panel and energy window is compared with
-    /// its own background. The manifest says which goods may explain an alarm.
+    /// Starts a pass that compares each panel and energy window with its own background. `backgrounds` are samples of
+    /// the empty portal, and may be empty. `manifest` lists the goods that could explain an alarm.
     pub fn with_backgrounds(backgrounds: &[RadiationSample], manifest: &Manifest, planned: usize) -> Self {
         Self {
             monitor: Monitor::new(backgrounds, manifest),
@@ -159,7 +160,7 @@ impl RadiationInterpreter {
         }
     }
 
-    /// The vehicle is through: what is known now is about all of it.
+    /// Ends the pass and returns the result for the whole vehicle.
     pub fn finish(&mut self) -> Progress {
         let mut verdict = self.monitor.verdict();
         if let Some(explanation @ Ok(_)) = &mut verdict.explanation
@@ -171,7 +172,7 @@ impl RadiationInterpreter {
         self.progress()
     }
 
-    /// Takes the next sample and says what everything so far weighs.
+    /// Adds a sample and returns the cumulative result.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
         let counts = SampleCounts::of(sample);
         self.gamma_counted |= counts.gamma.is_some_and(|gamma| gamma.counts > 0);
@@ -180,7 +181,7 @@ impl RadiationInterpreter {
         self.progress()
     }
 
-    /// What everything so far weighs.
+    /// Returns the cumulative result.
     pub fn progress(&self) -> Progress {
         let neutron = self.counting.view.neutron.as_ref();
         let neutron = neutron.map_or(0, |scan| milli_decibans(scan.log_ratio(), -WEIGHT_CAP, WEIGHT_CAP));
@@ -199,7 +200,7 @@ impl RadiationInterpreter {
     fn gamma_weight(&self) -> i32 {
         let background_known = self.verdict.as_ref().is_none_or(|verdict| verdict.background_known);
         let (low, high) = match self.verdict.as_ref().map(|verdict| &verdict.explanation) {
-            // Goods that radiate are no sign of nuclear material, and may mask some.
+            // Neutral: radioactive goods do not indicate nuclear material, but could mask it.
             Some(Some(Ok(_))) => (0, 0),
             Some(Some(Err(_))) => (UNEXPLAINED_WEIGHT, GAMMA_CAP),
             None if self.monitor.alarm().is_some() && !self.monitor.has_natural_goods() => (0, GAMMA_CAP),
@@ -210,7 +211,8 @@ impl RadiationInterpreter {
         milli_decibans(scan.map_or(0.0, |scan| scan.log_ratio()), low, high)
     }
 
-    /// Quiet neutrons do not outweigh a gamma alarm, nor the reverse, and a guessed background does not speak for innocence.
+    /// Returns the minimum total weight. A gamma or neutron alarm cannot be cancelled by low counts of the other kind,
+    /// and the weight can only be negative if the background is known.
     fn weight_floor(&self) -> i32 {
         match &self.verdict {
             Some(verdict) if matches!(verdict.explanation, Some(Err(_))) || self.neutron_alarm().is_some() => {
@@ -238,25 +240,25 @@ impl RadiationInterpreter {
         (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
     }
 
-    /// The background in use.
+    /// Returns the background in use.
     pub fn background(&self) -> Option<&Background> {
         self.counting.background.as_ref()
     }
 
-    /// Neutrons a second without a source, if the pass had to tell them beside a measured background of gamma rays.
+    /// Returns the neutron background estimated from the pass, if only the gamma background was measured.
     fn neutrons_borrowed(&self) -> Option<f64> {
         let measured = self.background()?.origin == Origin::Measured;
         self.counting.neutrons_from_pass().filter(|_| measured)
     }
 
-    /// What casts doubt on the weights, or explains them.
+    /// Returns the alarms and data quality findings so far.
     pub fn findings(&self) -> Vec<Finding> {
         let view = &self.counting.view;
         let mut findings = Vec::new();
         let mut note = |code, field: &str, detail: String| {
             findings.push(Finding::new(code, field, detail));
         };
-        // Which end is the quieter one, and whether there is any, is known once the vehicle is through.
+        // A background estimated from the pass is final only once the pass has ended.
         let passed = self.verdict.is_some();
         let unknown = self.verdict.as_ref().is_some_and(|verdict| !verdict.background_known);
         match self.background().filter(|_| passed && !unknown) {
@@ -332,7 +334,7 @@ impl RadiationInterpreter {
         findings
     }
 
-    /// The alarms so far and, once the vehicle is through, whether the gamma alarm is explained.
+    /// Returns findings for the alarms so far. After the pass ends, also reports whether the gamma alarm is explained.
     fn alarms(&self) -> Vec<Finding> {
         let verdict = self.verdict.as_ref();
         let gamma = verdict.map_or(self.monitor.alarm(), |verdict| verdict.alarm.as_deref());
@@ -349,7 +351,7 @@ impl RadiationInterpreter {
     }
 }
 
-/// Where a background of neutrons comes from that was not measured.
+/// Formats the finding detail for a neutron background estimated from the pass.
 fn neutrons_from_pass(cps: f64) -> String {
     format!("estimated from the quieter end of the pass: {cps:.1} neutrons/s")
 }

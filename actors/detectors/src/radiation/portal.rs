@@ -1,4 +1,4 @@
-//! One radiation portal: interpreted by its spectra if its detectors resolve peaks, else by its counts.
+//! Selects the analysis for a radiation portal: spectral if its detectors resolve peaks, and gross counts otherwise.
 
 use std::borrow::Cow;
 
@@ -13,20 +13,20 @@ use super::spectral::{self, PLANNED_SECONDS, SpectralInterpreter};
 use super::{PLANNED_SAMPLES, Progress, RadiationInterpreter};
 use crate::interpretation::Interpretation;
 
-/// Interprets a pass of a portal of any kind while it happens.
+/// Interprets a pass incrementally, for any type of portal.
 #[derive(Debug, Clone)]
 pub enum PortalInterpreter {
-    /// By gross counts and energy windows.
+    /// Uses gross counts and energy windows.
     Counts(Box<RadiationInterpreter>),
-    /// By spectra.
+    /// Uses spectra.
     Spectra(Box<SpectralInterpreter>),
-    /// Plastic panels by their counts, and the spectrometers beside them by their spectra.
+    /// Uses gross counts for the plastic panels and spectra for the spectrometers.
     Hybrid(Box<RadiationInterpreter>, Box<SpectralInterpreter>),
 }
 
 impl PortalInterpreter {
-    /// Starts a pass whose first sample is `first`: its detectors say which kind of portal this is. `backgrounds` were
-    /// measured without a vehicle; may be empty.
+    /// Starts a pass, inferring the portal type from the detectors in the `first` sample. `backgrounds` are samples of
+    /// the empty portal, and may be empty.
     pub fn new(first: &RadiationSample, backgrounds: &[RadiationSample], manifest: &Manifest) -> Self {
         let by_counts = |backgrounds: &[RadiationSample]| {
             Box::new(RadiationInterpreter::with_backgrounds(
@@ -56,7 +56,7 @@ impl PortalInterpreter {
         }
     }
 
-    /// Takes the next sample.
+    /// Adds a sample and returns the cumulative result.
     pub fn push(&mut self, sample: &RadiationSample) -> Interpretation {
         match self {
             Self::Counts(counts) => interpretation(counts.push(sample), counts.findings()),
@@ -70,7 +70,7 @@ impl PortalInterpreter {
         }
     }
 
-    /// The vehicle is through.
+    /// Ends the pass and returns the final result.
     pub fn finish(&mut self) -> Interpretation {
         match self {
             Self::Counts(counts) => interpretation(counts.finish(), counts.findings()),
@@ -99,7 +99,8 @@ fn interpretation(progress: Progress, findings: Vec<Finding>) -> Interpretation 
     }
 }
 
-/// The spectra decide, unless the panels alarm at something that the spectra do not identify.
+/// Returns the spectral result, unless the panels have a higher weight from an unexplained alarm and the spectra
+/// identify no nuclide.
 fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
     let has = |found: &Interpretation, code| found.findings.iter().any(|finding| finding.code == code);
     let weight = |found: &Interpretation| found.weights.of(ThreatFamily::Nuclear);
@@ -111,14 +112,14 @@ fn combined(panels: Interpretation, spectra: Interpretation) -> Interpretation {
     }
 }
 
-/// The gamma detectors of one kind; neutron detectors and plain counters belong to both.
+/// A group of gamma detectors. Neutron detectors and counts-only detectors belong to both groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Part {
     Plastic,
     Spectrometers,
 }
 
-/// Whether a gamma detector shows no photopeaks, so that no nuclide's template fits it.
+/// Returns whether this is a gamma detector that resolves no photopeaks, so nuclide templates do not apply.
 fn is_plastic(detector: &DetectorCounts) -> bool {
     let windowed = match &detector.spectrum {
         Some(spectrum) => (1..=WINDOW_CHANNELS_MAX).contains(&spectrum.counts.len()),
@@ -127,7 +128,8 @@ fn is_plastic(detector: &DetectorCounts) -> bool {
     detector.kind == RadiationKind::Gamma && (windowed || detector.description.material == Some(DetectorMaterial::Pvt))
 }
 
-/// A gamma detector without a spectrum: a counter, or a spectrometer whose spectrum is missing.
+/// Returns whether this is a gamma detector with no energy data: a simple counter, or a spectrometer whose spectrum is
+/// missing.
 fn has_counts_only(detector: &DetectorCounts) -> bool {
     detector.kind == RadiationKind::Gamma && detector.spectrum.is_none() && detector.windows.is_empty()
 }

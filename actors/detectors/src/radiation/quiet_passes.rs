@@ -1,4 +1,4 @@
-//! Passes with nothing in them, against backgrounds that are known from long counting, from a moment, or from the pass alone.
+//! Tests false alarms and sensitivity with a long, a short or no background measurement.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +17,12 @@ const ALARMS: [FindingCode; 4] = [
     FindingCode::SourceUnknown,
 ];
 
-/// What a detector of so many counts a second sees, and for how long its background was measured.
+/// A simulated portal and its background count rates.
 #[derive(Debug, Clone, Copy)]
 struct Portal {
     cps: f64,
     neutron_cps: f64,
-    /// Seconds; 0 leaves it to the pass.
+    /// Duration of the background measurement in seconds. With 0, the background is estimated from the pass.
     background_s: f64,
     spectra: bool,
 }
@@ -40,8 +40,8 @@ impl Portal {
         sample
     }
 
-    /// The weight after a pass of thirty seconds, and everything that was found at any time of it. A source stands in its middle
-    /// third.
+    /// Simulates a 30-second pass with a source in its middle third. Returns the final weight and every finding code
+    /// reported along the way.
     fn pass(&self, seed: u64, source_cps: f64) -> (i32, BTreeSet<FindingCode>) {
         let mut noise = Noise(seed);
         let background = (self.background_s > 0.0).then(|| self.sample(&mut noise, self.background_s, 0.0));
@@ -82,8 +82,8 @@ fn quiet_passes_raise_no_alarm_however_briefly_the_background_was_counted() {
                     passes += 1.0;
                 }
             }
-            // What the weights claim: without a source the likelihood ratio is 1 on average, or less. It is exactly 1
-            // for a pass that shows no background.
+            // Calibration check: without a source, the mean likelihood ratio is at most 1. It is exactly 1 if the
+            // background is unknown.
             assert!(
                 ratios / passes <= 1.0,
                 "spectra {spectra}, background of {background_s} s"
@@ -141,7 +141,7 @@ fn neutrons_without_a_measured_background_are_judged_by_the_quiet_ends_of_the_pa
     }
 }
 
-/// Neutrons of one second, repeatable.
+/// Returns a Poisson count for one second, seeded by `second`.
 fn noise_of(second: u64, rate: f64) -> u64 {
     Noise(second).poisson(rate)
 }

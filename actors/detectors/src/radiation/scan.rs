@@ -8,23 +8,23 @@ use crate::interpretation::log_sum;
 /// Window lengths, in samples.
 const WIDTHS: [usize; 3] = [1, 4, 16];
 const WIDTH_MAX: usize = 16;
-/// The most multipliers of the background that are tried.
+/// Maximum number of background multipliers in a model.
 const MULTIPLIERS_MAX: usize = 12;
 
-/// What may add to a background and how probable that is under either hypothesis.
+/// Candidate source strengths, with their priors under the threat and no-threat hypotheses.
 #[derive(Debug, Clone)]
 pub(super) struct Hypotheses {
-    /// Levels without a source.
+    /// One level per background multiplier.
     without: Vec<Level>,
-    /// Levels for each source strength.
+    /// Indexed by source strength, then by background multiplier.
     with: Vec<Vec<Level>>,
-    /// Log prior of each strength if nuclear material is there and is seen.
+    /// Log prior of each strength, given nuclear material.
     threat: Vec<f64>,
-    /// Log prior of each strength if something harmless radiates or not, over the same strengths.
+    /// Log prior of each strength, given no nuclear material.
     harmless: Vec<f64>,
-    /// Log probability that nuclear material adds nothing that could be seen.
+    /// Log probability of no detectable emission, given nuclear material.
     hidden: f64,
-    /// Log probability that a container without nuclear material adds nothing.
+    /// Log probability of no emission, given no nuclear material.
     clean: f64,
 }
 
@@ -32,15 +32,15 @@ pub(super) struct Hypotheses {
 #[derive(Debug, Clone, Copy)]
 struct Level {
     level: f64,
-    /// Natural log of the level: the same in every window, so it is worked out once.
+    /// Natural log of `level`, precomputed because every window uses it.
     log: f64,
-    /// Log of the prior of the background's multiplier in it.
+    /// Log prior of this level's background multiplier.
     prior: f64,
 }
 
 impl Hypotheses {
-    /// What may be there: multipliers of the expected background with the log of their prior (shadowing, weather,
-    /// overdispersion), and source strengths relative to the background.
+    /// Returns the levels without and with a source. `background` holds `(multiplier, log prior)` pairs that model
+    /// shadowing, weather and overdispersion. `strengths` are relative to the background.
     fn levels<const N: usize>(background: [(f64, f64); N], strengths: &[f64]) -> (Vec<Level>, Vec<Vec<Level>>) {
         const { assert!(N <= MULTIPLIERS_MAX) };
         let of_strength = |strength: f64| {
@@ -59,15 +59,16 @@ impl Hypotheses {
         )
     }
 
-    /// Gamma. About 4 to 5 % of boxes alarm a portal, nearly all by natural radioactivity; 1 % for every other harmless
-    /// source is deliberately generous. Half of all nuclear material is taken to be shielded beyond detection.
+    /// Returns the gamma model. About 4 to 5 % of containers alarm a portal, nearly all because of natural
+    /// radioactivity. The 1 % for all other benign sources is deliberately generous. Half of all nuclear material is
+    /// assumed to be shielded beyond detection.
     pub(super) fn gamma() -> Self {
         const NATURAL: f64 = 0.05;
         const OTHER: f64 = 0.01;
         const HIDDEN: f64 = 0.5;
         let strengths = log_spaced(0.05, 100.0, 24);
         let even = 1.0 / strengths.len() as f64;
-        // Goods at most double the background as a rule; beyond that they soon become rare.
+        // Natural goods rarely more than double the background, so the prior falls off quickly above that.
         let natural = |strength: f64| strength.max(1.0).powi(-2);
         let natural_sum: f64 = strengths.iter().map(|strength| natural(*strength)).sum();
         let harmless = strengths
@@ -99,8 +100,9 @@ impl Hypotheses {
         }
     }
 
-    /// Neutrons, over a background of `cps`. Harmless sources of neutrons (moisture and well-logging gauges) are taken
-    /// as one in a thousand boxes; uranium gives practically none, so most nuclear material stays unseen here.
+    /// Returns the neutron model for a background of `cps`. One container in a thousand is assumed to hold a benign
+    /// source (moisture or well-logging gauges). Uranium emits almost no neutrons, so most nuclear material is
+    /// undetectable.
     pub(super) fn neutron(cps: f64) -> Self {
         const OTHER: f64 = 0.001;
         const HIDDEN: f64 = 0.6;
@@ -137,13 +139,13 @@ impl Hypotheses {
 pub(super) struct Scan {
     hypotheses: Hypotheses,
     rate: Rate,
-    /// Variance that does not shrink with counts, relative.
+    /// Relative variance that does not decrease with more counts.
     systematic: f64,
     planned: usize,
     /// Counts and expected counts of the last samples.
     recent: VecDeque<(f64, f64)>,
     samples: usize,
-    /// For each width: how many windows are complete.
+    /// The number of complete windows of each width.
     windows: [usize; WIDTHS.len()],
     /// For each width and strength: the log of the sum of likelihood ratios.
     sums: [Vec<f64>; WIDTHS.len()],
@@ -153,7 +155,7 @@ pub(super) struct Scan {
 
 impl Scan {
     pub(super) fn new(hypotheses: Hypotheses, rate: Rate, planned: usize) -> Self {
-        /// Steps of the background multipliers are 5 % apart; half of that must not look like a source.
+        /// Discretisation error. Background multipliers are 5 % apart, and half a step must not look like a source.
         const GRID: f64 = 0.02;
         let none = vec![f64::NEG_INFINITY; hypotheses.with.len()];
         Self {
@@ -170,7 +172,7 @@ impl Scan {
         }
     }
 
-    /// Adds a sample. One without live time or detectors says nothing about rates.
+    /// Adds a sample. A sample with no live time or no detectors contributes no evidence.
     pub(super) fn push(&mut self, counted: &Counted) {
         self.samples += 1;
         let detectors = f64::from(counted.detectors) / f64::from(self.rate.detectors.max(1));
@@ -202,7 +204,7 @@ impl Scan {
 
     fn add_window(&mut self, index: usize, counts: f64, expected: f64) {
         if index > 0 {
-            // Below what counting, here and of the background, makes of the same rate.
+            // Record suppression only if it exceeds the combined uncertainty of this window and the background.
             let known = self.rate.relative_sigma;
             let chance = 3.0 * (known * known + 1.0 / expected).sqrt();
             let share = counts / expected;
@@ -210,8 +212,8 @@ impl Scan {
                 self.lowest = self.lowest.min(share);
             }
         }
-        // A quasi-Poisson likelihood: the counts are worth no more than the systematic variance lets them be, so that
-        // ten minutes of counting do not turn a two percent drift into certainty.
+        // Quasi-Poisson likelihood: discount the counts by the systematic variance, so that a 2 % drift over ten
+        // minutes does not become overwhelming evidence.
         let worth = 1.0 / (1.0 + self.systematic * counts.max(expected));
         let likelihood = |levels: &[Level]| {
             let mut terms = [0.0; MULTIPLIERS_MAX];
@@ -227,7 +229,8 @@ impl Scan {
         }
     }
 
-    /// For each strength: log of the likelihood ratio, averaged over widths and windows, those to come counted as 1.
+    /// Returns, for each strength, the log of the likelihood ratio averaged over widths and windows. Future windows
+    /// have a ratio of 1.
     fn averages(&self) -> impl Iterator<Item = f64> + '_ {
         let samples = self.planned.max(self.samples);
         (0..self.hypotheses.with.len()).map(move |strength| {
@@ -264,19 +267,20 @@ impl Scan {
         log_sum(&threat) - log_sum(&harmless)
     }
 
-    /// Natural log of how much the counts speak for any source at all, harmless or not.
+    /// Returns the natural log-likelihood ratio of any source, benign or not, against none.
     pub(super) fn evidence(&self) -> f64 {
         let averages: Vec<f64> = self.averages().collect();
         log_sum(&averages) - (averages.len() as f64).ln()
     }
 
-    /// The highest sample, for a person.
+    /// Describes the sample with the highest rate, for a finding.
     pub(super) fn highest(&self) -> String {
         let (ratio, sample) = self.highest;
         format!("{ratio:.1} times the background at sample {sample}")
     }
 
-    /// The lowest share of the background over a second or more, if it is clearly below.
+    /// Returns the lowest rate in a multi-sample window as a fraction of the background, if it is significantly
+    /// suppressed.
     pub(super) fn suppression(&self) -> Option<f64> {
         (self.lowest < 0.9).then_some(self.lowest)
     }

@@ -1,10 +1,11 @@
-//! What documents say about their detectors: material, resolution, energy windows, non-linearity, and which counts belong together.
+//! Tests for detector metadata (material, resolution, energy windows, non-linearity) and for grouping counts into
+//! samples.
 
 use portcullis_domain::reading::DetectorMaterial;
 
 use super::*;
 
-/// The first detector of the first sample, as a replay sends it.
+/// Parses a single-sample document and returns its first detector's counts, converted as for a replay.
 fn sent(text: &str) -> DetectorCounts {
     let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(record.samples.len(), 1, "{text}");
@@ -96,7 +97,7 @@ fn energy_windows_reach_the_sample_from_one_list_or_from_several_elements() {
 
 #[test]
 fn deviation_pairs_move_a_line_to_its_true_energy_in_both_forms() {
-    // A line at 78 to 81 keV by the polynomial.
+    // The uncorrected calibration polynomial puts this line at 78 to 81 keV.
     let line = "<ChannelData>".to_owned() + &"0 ".repeat(26) + "1000 " + &"0 ".repeat(997) + "</ChannelData>";
     let pairs =
         "<NonlinearityCorrection><Deviation>60 -20</Deviation><Deviation>1460 0</Deviation></NonlinearityCorrection>";

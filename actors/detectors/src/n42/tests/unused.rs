@@ -1,8 +1,8 @@
-//! Counts, times and calibrations are used or reported, and files of other types are named.
+//! Tests that unused counts, times and calibrations are reported, and that errors identify non-N42 file types.
 
 use super::*;
 
-/// The fields of the findings about unused elements.
+/// Parses `text` and returns the field of each `ElementUnused` finding.
 fn unused(text: &str) -> Vec<String> {
     let record = read_text(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let unused = record
@@ -12,7 +12,7 @@ fn unused(text: &str) -> Vec<String> {
     unused.map(|finding| finding.field.to_string()).collect()
 }
 
-/// `text` with `extra` at the end of the first element of this name.
+/// Returns `text` with `extra` appended inside the first `parent` element.
 fn with(text: &str, parent: &str, extra: &str) -> String {
     let end = format!("</{parent}>");
     assert!(text.contains(&end), "{parent}");
@@ -129,7 +129,7 @@ fn what_the_reader_of_2006_leaves_out_is_reported() {
     assert_eq!(
         unused(&with(&sound, "Spectrum", &many)).len(),
         9,
-        "eight by name, and the rest together"
+        "eight individual findings, plus one for the rest"
     );
 }
 

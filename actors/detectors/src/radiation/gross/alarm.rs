@@ -1,4 +1,5 @@
-//! The tests that raise a gamma alarm. Any one is enough, and none can be set off by a shadow, which only takes counts away.
+//! Gamma alarm criteria. Any one of them raises the alarm. None can be triggered by the vehicle's shadow (background
+//! suppression), which only reduces counts.
 
 use std::ops::Range;
 
@@ -6,26 +7,26 @@ use super::baseline::Baseline;
 use super::profile::{Profile, Share, Tally, Total};
 use crate::radiation::background::SYSTEMATIC;
 
-/// The customary threshold of portal monitors, standard deviations of the background.
+/// The conventional portal monitor threshold, in standard deviations of the background.
 const GROSS_SIGMAS: f64 = 5.0;
-/// What must remain of it once a briefly measured background and the skew of few counts are allowed for.
+/// The significance still required after allowing for background uncertainty and Poisson skew at low counts.
 const GROSS_SIGMAS_STRICT: f64 = 4.2;
-/// The threshold for one panel, in each of two successive runs: one high sample in one panel is an electronic spike.
+/// Single-panel threshold. It must be reached in two consecutive runs of samples, to reject electronic spikes.
 const PANEL_SIGMAS: f64 = 4.0;
-/// One panel's background drifts more than that of the sum.
+/// Relative systematic error of one panel's background, which drifts more than the total.
 const PANEL_SYSTEMATIC: f64 = 0.03;
 /// The threshold for a peak within the shadow.
 const PEAK_SIGMAS: f64 = 4.5;
-/// A gap in the vehicle, as behind the cab, gives back at most this share of the shadow beside it.
+/// A gap in the vehicle, such as behind the cab, restores at most this fraction of the suppressed background.
 const GAP_RECOVERY: f64 = 0.7;
-/// The threshold for a change of energy ratio against each flank.
+/// The threshold for a change in energy ratio, relative to the samples on each side (the flanks).
 pub(super) const RATIO_SIGMAS: f64 = 4.0;
-/// Cargo changes the background's energy ratios by about this much.
+/// Typical relative change in the background's energy ratios caused by cargo.
 const RATIO_SYSTEMATIC: f64 = 0.02;
-/// How long a point source is in front of the panels at 3 to 15 km/h, seconds.
+/// Time that a point source spends in front of the panels at 3 to 15 km/h.
 pub(super) const POINT_SECONDS: [f64; 2] = [1.0, 2.0];
 
-/// Why the portal alarms, for an officer; none if it does not.
+/// Returns an officer-facing description of the first criterion that triggers, if any.
 pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
     gross(profile, baseline)
         .or_else(|| one_panel(profile, baseline))
@@ -33,14 +34,14 @@ pub(super) fn find(profile: &Profile, baseline: &Baseline) -> Option<String> {
         .or_else(|| low_energy_excess(profile))
 }
 
-/// The alarm of the second that ends with the latest sample, while the vehicle passes.
+/// Applies the five-sigma rule to the most recent second. Used while the vehicle is still passing.
 pub(super) fn latest(total: &Total, baseline: &Baseline) -> Option<String> {
     let run = total.second_before(total.len());
     five_sigma(total, &run, baseline).then(|| gross_detail(total, &run))
 }
 
-/// The rule of portal monitors: the sum of all panels is five Poisson deviations above the background for a second. Longer runs
-/// have to reach the same rate, so that they do not turn a drift into an alarm.
+/// The standard portal monitor rule: total counts over one second exceed the background by five Poisson standard
+/// deviations. Longer runs must reach the same rate, so that drift does not accumulate into an alarm.
 fn five_sigma(total: &Total, run: &Range<usize>, baseline: &Baseline) -> bool {
     let tally = total.series.over(run);
     let ceiling = baseline.ceiling * tally.expected;
@@ -49,18 +50,19 @@ fn five_sigma(total: &Total, run: &Range<usize>, baseline: &Baseline) -> bool {
     tally.counts - ceiling >= threshold && strict >= GROSS_SIGMAS_STRICT
 }
 
-/// Standard deviations by which counts exceed `ceiling` times the background, which has this relative variance.
+/// Returns the excess of the counts over `ceiling` times the background, in standard deviations. `variance` is the
+/// background's relative variance.
 fn sigmas_above(tally: Tally, ceiling: f64, dispersion: f64, variance: f64) -> f64 {
     let expected = ceiling * tally.expected;
     if expected <= 0.0 {
         return 0.0;
     }
     let excess = tally.counts - expected;
-    // A third of the excess in the variance approximates the Poisson likelihood ratio.
+    // Adding a third of the excess to the variance approximates the Poisson likelihood ratio test.
     excess / (dispersion * (expected + excess / 3.0) + variance * expected.powi(2)).sqrt()
 }
 
-/// The sum of all panels: by the five-sigma rule, or over longer runs, which help small detectors.
+/// Tests the total of all panels with the five-sigma rule, and over longer runs for the benefit of small detectors.
 fn gross(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let total = &profile.total;
     let seconds = (1..=total.len()).map(|end| total.second_before(end));
@@ -83,7 +85,7 @@ fn gross_detail(total: &Total, run: &Range<usize>) -> String {
     format!("{level:.2} times the background {}", when(total, run))
 }
 
-/// A source close to one panel, which the shadow on the others hides in the sum.
+/// Detects a source near one panel that is hidden in the total by the shadow on the other panels.
 fn one_panel(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let all = profile.all();
     profile.panels.iter().find_map(|(name, panel)| {
@@ -110,7 +112,8 @@ fn one_panel(profile: &Profile, baseline: &Baseline) -> Option<String> {
     })
 }
 
-/// A peak that stays near or below the open background, but rises from the shadow on both sides by more than a gap would.
+/// Detects a peak that stays near or below the empty-lane background, but rises above the shadow on both sides by more
+/// than a gap in the vehicle can explain.
 fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
     let (all, series) = (profile.all(), &profile.total.series);
     let rise = |run: &Range<usize>| {
@@ -139,9 +142,10 @@ fn peak_in_shadow(profile: &Profile, baseline: &Baseline) -> Option<String> {
     })
 }
 
-/// Energy windowing: shadows and natural radioactivity keep the background's ratio of low to high energies or lower it, most
-/// man-made sources raise it (Ely et al., Nucl. Instrum. Methods A 560 (2006) 373). The ratio must also rise above that of both
-/// flanks, so that a gain drift since the background was measured raises no alarm.
+/// Detects a raised ratio of low- to high-energy counts (energy windowing). Shadowing and natural radioactivity leave
+/// the ratio unchanged or lower it, while most man-made sources raise it (Ely et al., Nucl. Instrum. Methods A 560
+/// (2006) 373). The ratio must also exceed that of both flanks, so that gain drift since the background measurement
+/// does not alarm.
 fn low_energy_excess(profile: &Profile) -> Option<String> {
     let all = profile.all();
     let softer = |share: Share<'_>, run: &Range<usize>| {
@@ -163,7 +167,7 @@ fn low_energy_excess(profile: &Profile) -> Option<String> {
     })
 }
 
-/// Standard deviations by which a share is higher in a run than in each of its flanks within `span`.
+/// Returns how far the log ratio of `subset` in `run` exceeds that in each flank within `span`, in standard deviations.
 pub(super) fn against_flanks(
     profile: &Profile,
     share: Share<'_>,
@@ -179,7 +183,8 @@ pub(super) fn against_flanks(
     Some([before?, after?])
 }
 
-/// Up to `length` samples on either side of a run, half its length away, within `span`; none if one side has no sample.
+/// Returns up to `length` samples on each side of `run`, clipped to `span` and separated from `run` by half its length.
+/// Returns `None` if either side is empty.
 fn flanks(run: &Range<usize>, length: usize, span: &Range<usize>) -> Option<[Range<usize>; 2]> {
     let guard = run.len().div_ceil(2);
     let (end, start) = (run.start.checked_sub(guard)?, run.end + guard);

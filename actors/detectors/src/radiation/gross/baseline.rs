@@ -1,4 +1,4 @@
-//! The empty lane as each panel and each energy band sees it.
+//! The empty-lane background, per panel and per energy band.
 
 use std::collections::BTreeMap;
 
@@ -6,30 +6,30 @@ use super::slice::{Slice, add_bands};
 use crate::radiation::Rate;
 use crate::radiation::background::SYSTEMATIC;
 
-/// The most of the background that a vehicle shadows.
+/// Maximum fraction of the background that a vehicle can block.
 pub(super) const SHADOW_MAX: f64 = 0.5;
-/// The empty lane may count this many times as much as the ends of a pass, at which the vehicle is already near.
+/// Maximum ratio of the true background to the rate at the ends of a pass, where the vehicle is already close.
 const ENDS_CEILING: f64 = 1.25;
-/// An end is this share of a pass, and at least a second.
+/// Fraction of a pass that forms each end. An end lasts at least one second.
 const END_SHARE: f64 = 0.1;
 
 /// Count rates without a vehicle.
 #[derive(Debug, Clone)]
 pub(super) struct Baseline {
-    /// Counts and live seconds of each panel that counted anything.
+    /// Counts and live time in seconds, for each panel with non-zero counts.
     panels: BTreeMap<String, (f64, f64)>,
-    /// Counts a second of an average panel.
+    /// Mean counts per second per panel.
     mean_cps: f64,
     /// Counts by energy band.
     pub(super) bands: Vec<f64>,
-    /// Relative variance of the rate of all panels together, from counting.
+    /// Relative Poisson variance of the total rate.
     pub(super) variance: f64,
-    /// The highest level that an empty lane may have, as a multiple of these rates: 1 if they were measured.
+    /// Upper bound on the true background, as a multiple of these rates. Equals 1 for a measured background.
     pub(super) ceiling: f64,
 }
 
 impl Baseline {
-    /// From samples of the empty lane; none if nothing was counted.
+    /// Builds a baseline from empty-lane samples. Returns `None` if they have no counts.
     pub(super) fn measured(slices: &[Slice]) -> Option<Self> {
         let mut panels: BTreeMap<String, (f64, f64)> = BTreeMap::new();
         let mut bands = Vec::new();
@@ -54,7 +54,7 @@ impl Baseline {
         })
     }
 
-    /// From the measured rate of all panels together.
+    /// Builds a baseline from the measured total rate of all panels.
     pub(super) fn of_rate(rate: Rate) -> Self {
         Self {
             panels: BTreeMap::new(),
@@ -65,8 +65,8 @@ impl Baseline {
         }
     }
 
-    /// From the less shadowed end of a pass. An end that is higher than shadowing allows has a source in it: then the other
-    /// end is taken, as if in the deepest shadow.
+    /// Estimates a baseline from the less shadowed end of a pass. If the ends differ by more than shadowing can
+    /// explain, the higher one contains a source. The lower end is then used, assuming maximum shadowing.
     pub(super) fn from_ends(slices: &[Slice]) -> Option<Self> {
         let [first, last] = ends(slices)?.map(Self::measured);
         let deepest = 1.0 / (1.0 - SHADOW_MAX);
@@ -92,12 +92,12 @@ impl Baseline {
         Some(Self { ceiling, ..end })
     }
 
-    /// The counts that a panel's own rate rests on; none if it has no rate of its own.
+    /// Returns the background counts recorded for `panel`, or `None` if it has no individual baseline.
     pub(super) fn counts_of(&self, panel: &str) -> Option<f64> {
         self.panels.get(panel).map(|(counts, _)| *counts)
     }
 
-    /// Counts a second of a panel; those of an average one if it is not known by name.
+    /// Returns the background of `panel` in counts per second, or the mean for an unknown panel.
     pub(super) fn cps_of(&self, panel: &str) -> f64 {
         self.panels
             .get(panel)
@@ -105,7 +105,7 @@ impl Baseline {
     }
 }
 
-/// The first and the last samples of a pass; none if it has a single one.
+/// Returns the leading and trailing samples of a pass, or `None` if it has fewer than two.
 pub(super) fn ends(slices: &[Slice]) -> Option<[&[Slice]; 2]> {
     let seconds: f64 = slices.iter().map(|slice| slice.real_s).sum();
     let samples = (END_SHARE.max(1.0 / seconds) * slices.len() as f64).round() as usize;

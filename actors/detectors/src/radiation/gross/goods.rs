@@ -1,4 +1,5 @@
-//! Whether declared goods with natural radioactivity explain a gamma alarm: by intensity, by extent and by energy.
+//! Checks whether naturally radioactive declared goods explain the intensity, extent and energy distribution of a gamma
+//! alarm.
 
 use std::ops::Range;
 
@@ -10,33 +11,33 @@ use super::profile::{Profile, Share};
 use super::shape::{self, Shape};
 use crate::radiation::spectral::goods::radiating;
 
-/// From this mass on a load absorbs its own radiation, and more of it adds little, grams.
+/// Above this mass in grams, self-absorption means that more cargo adds little radiation.
 const THICK_LOAD_G: f64 = 10e6;
-/// The least share of a pass that a load takes: that of a 20-foot box, and two thirds of a 40-foot one.
+/// Minimum fraction of a pass that a load spans: the length of a 20-foot container, or two thirds of a 40-foot one.
 const LENGTH_20_FOOT: f64 = 0.24;
 const LENGTH_40_FOOT: f64 = 0.36;
-/// A load on the floor gives one panel at most this many times the counts of another.
+/// Maximum ratio between two panels' counts from a load on the container floor.
 const PANEL_RATIO_MAX: f64 = 2.5;
-/// Scattering in the load raises the ratio of low to high energies by at most this, as a natural log.
+/// Maximum increase in the natural log of the low-to-high energy ratio caused by scattering in the load.
 const SCATTER: f64 = 0.1;
-/// Within an even load, the shares of energies and of panels vary by about this much.
+/// Typical relative variation of the energy and panel ratios along a uniform load.
 const ENERGY_SYSTEMATIC: f64 = 0.025;
 const PANEL_SYSTEMATIC: f64 = 0.05;
 
 /// Declared goods that are known for natural radioactivity.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NaturalGoods {
-    /// Heading and description of those that may radiate most.
+    /// HS heading of the item with the highest expected emission. `known_for` describes its radioactivity.
     heading: &'static str,
     known_for: &'static str,
-    /// The most that they add to the open background, as a multiple of it.
+    /// Maximum count rate that the goods add, as a multiple of the empty-lane background.
     excess_max: f64,
-    /// The least share of the pass that they take.
+    /// Minimum fraction of the pass that the goods span.
     length_min: f64,
 }
 
 impl NaturalGoods {
-    /// None if the manifest has no such goods.
+    /// Returns `None` if the manifest declares no naturally radioactive goods.
     pub(super) fn declared(manifest: &Manifest) -> Option<Self> {
         let of_item = |item: &GoodsItem| {
             let alone = Manifest {
@@ -67,7 +68,7 @@ impl NaturalGoods {
         })
     }
 
-    /// How the goods explain an alarm, or why they do not, for an officer.
+    /// Returns `Ok` if the goods explain the alarm and `Err` otherwise, each with a message for the officer.
     pub(super) fn explain(&self, profile: &Profile) -> Result<String, String> {
         let Self { heading, known_for, .. } = self;
         let refuse = |why: &str| Err(format!("{why} for the declared goods of heading {heading}"));
@@ -100,9 +101,9 @@ impl NaturalGoods {
     }
 }
 
-/// The most that a full load of a heading adds to the background, as a multiple of it. Engineering estimates from the activity
-/// concentrations in IAEA-TECDOC-1312: food has up to a few hundred Bq/kg, stone and ceramics a few thousand, potash 16,000, and
-/// mineral sands more.
+/// Returns the maximum count rate that a full load of `heading` adds, as a multiple of the background. These are
+/// engineering estimates from the activity concentrations in IAEA-TECDOC-1312: food has up to a few hundred Bq/kg,
+/// stone and ceramics a few thousand, potash 16,000, and mineral sands more.
 fn full_load_excess(heading: &str) -> f64 {
     match heading.get(..2) {
         Some("26") => 5.0,
@@ -112,7 +113,7 @@ fn full_load_excess(heading: &str) -> f64 {
     }
 }
 
-/// Whether some shadow on each panel leaves them excesses that a load can give.
+/// Returns whether the panels' excess counts can be within `PANEL_RATIO_MAX` of each other, allowing for shadowing.
 fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
     let levels = || {
         profile
@@ -124,7 +125,8 @@ fn even_across_panels(profile: &Profile, load: &Range<usize>) -> bool {
     levels().all(|level| highest - 1.0 <= PANEL_RATIO_MAX * (level - (1.0 - SHADOW_MAX)).max(0.0))
 }
 
-/// Potassium, radium and thorium make the background, so goods that hold them are no softer than it is.
+/// Returns whether there are too many low-energy counts for natural radioactivity. The background also comes from
+/// potassium, radium and thorium, so such goods cannot have a softer spectrum.
 fn softer_than_natural(profile: &Profile, low: Share<'_>, load: &Range<usize>) -> bool {
     let runs = POINT_SECONDS
         .into_iter()
@@ -133,7 +135,7 @@ fn softer_than_natural(profile: &Profile, low: Share<'_>, load: &Range<usize>) -
     ratios.any(|(ratio, variance)| ratio - SCATTER > RATIO_SIGMAS * (profile.dispersion * variance).sqrt())
 }
 
-/// Whether a share is higher, or lower, at one place within the load than on both sides of it.
+/// Returns whether the log ratio of `subset` has a significant local peak or dip within the load.
 fn stands_out(profile: &Profile, share: Share<'_>, load: &Range<usize>, systematic: f64) -> bool {
     let runs = POINT_SECONDS
         .into_iter()

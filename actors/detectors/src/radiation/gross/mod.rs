@@ -1,8 +1,9 @@
-//! Gamma alarms of a portal that identifies no nuclide, such as one of plastic (PVT) panels, and whether goods explain them.
+//! Raises gamma alarms for portals that cannot identify nuclides, such as those with plastic (PVT) panels, and checks
+//! whether the declared goods explain them.
 //!
-//! - `slice`, `baseline`, `profile`: counts by panel and energy band, against those of the empty lane
-//! - `alarm`: the tests that raise an alarm
-//! - `goods`, `shape`: whether the declared goods account for it
+//! - `slice`, `baseline`, `profile`: counts per panel and energy band, compared with the empty lane
+//! - `alarm`: the alarm criteria
+//! - `goods`, `shape`: attribution of an alarm to the declared goods
 
 mod alarm;
 mod baseline;
@@ -21,42 +22,42 @@ use profile::{Profile, Total};
 use slice::Slice;
 pub(super) use slice::WINDOW_CHANNELS_MAX;
 
-/// The two ends of a pass show the empty lane only if the lower has at least this share of the rate of the higher.
+/// Minimum ratio of the lower to the higher end's rate for the ends of a pass to count as an empty lane.
 const ENDS_AGREE: f64 = 0.75;
-/// A vehicle is seen between them if the rate there differs from both by this share, and by more than chance.
+/// Minimum relative difference from both ends that indicates a vehicle. It must also be statistically significant.
 const VEHICLE_SEEN: f64 = 0.05;
 
-/// Watches the gamma counts of a pass.
+/// Accumulates the gamma counts of a pass and evaluates the alarm criteria.
 #[derive(Debug, Clone)]
 pub(super) struct Monitor {
     measured: Option<Baseline>,
     goods: Option<NaturalGoods>,
     slices: Vec<Slice>,
-    /// The pass so far against the measured background.
+    /// Running observed and expected counts, based on the measured background.
     total: Total,
     alarm: Option<String>,
 }
 
-/// What a whole pass comes to.
+/// The gamma result for a complete pass.
 #[derive(Debug, Clone)]
 pub(super) struct Verdict {
-    /// Why the portal alarms, if it does.
+    /// A description of the alarm, if there is one.
     pub(super) alarm: Option<String>,
-    /// How the declared goods explain the alarm, or why they do not; none without an alarm.
+    /// `Ok` if the declared goods explain the alarm, `Err` if they do not, and `None` if there is no alarm.
     pub(super) explanation: Option<Result<String, String>>,
-    /// The background was measured, or the pass shows the empty lane before and after a vehicle.
+    /// Whether the background was measured, or the pass includes an empty lane before and after the vehicle.
     pub(super) background_known: bool,
-    /// Panels that counted nothing.
+    /// Panels that reported zero counts.
     pub(super) dead_panels: Vec<String>,
 }
 
 impl Monitor {
-    /// With the measured rate of all panels together, if there is one, and no declared goods.
+    /// Creates a monitor from the measured total background rate, if any, with no declared goods.
     pub(super) fn of_rate(rate: Option<Rate>) -> Self {
         Self::with(rate.map(Baseline::of_rate), None)
     }
 
-    /// With samples of the empty lane, which may be none.
+    /// Creates a monitor from empty-lane samples. `backgrounds` may be empty.
     pub(super) fn new(backgrounds: &[RadiationSample], manifest: &Manifest) -> Self {
         let slices: Vec<Slice> = backgrounds.iter().map(Slice::of).collect();
         Self::with(Baseline::measured(&slices), NaturalGoods::declared(manifest))
@@ -84,22 +85,23 @@ impl Monitor {
         self.slices.push(slice);
     }
 
-    /// The alarm so far. Most tests need the whole pass: this is the five-sigma rule alone.
+    /// Returns the alarm raised so far. Only the five-sigma rule applies here, because most criteria need the whole
+    /// pass.
     pub(super) fn alarm(&self) -> Option<&str> {
         self.alarm.as_deref()
     }
 
-    /// Whether the background was measured.
+    /// Returns whether the background was measured.
     pub(super) fn has_background(&self) -> bool {
         self.measured.is_some()
     }
 
-    /// Whether goods are declared that might explain an alarm.
+    /// Returns whether any declared goods could explain an alarm.
     pub(super) fn has_natural_goods(&self) -> bool {
         self.goods.is_some()
     }
 
-    /// Judges the whole pass.
+    /// Evaluates all criteria on the complete pass.
     pub(super) fn verdict(&self) -> Verdict {
         let background_known = self.measured.is_some() || shows_empty_lane(&self.slices);
         let Some(baseline) = self.measured.clone().or_else(|| Baseline::from_ends(&self.slices)) else {
@@ -128,9 +130,10 @@ impl Monitor {
     }
 }
 
-/// Whether both ends of a pass are alike and its middle is not. A steady rate may as well be a source that never leaves.
+/// Returns whether the two ends of a pass have similar rates and the middle differs. A constant rate is not enough,
+/// because a source could be in view throughout.
 fn shows_empty_lane(slices: &[Slice]) -> bool {
-    // Counts a second, and their standard deviation.
+    // Counts per second, and the standard deviation of that rate.
     let rate = |slices: &[Slice]| {
         let cps = slices.iter().map(Slice::cps).sum::<f64>() / slices.len() as f64;
         (cps, (cps / slices.iter().map(|slice| slice.real_s).sum::<f64>()).sqrt())

@@ -1,4 +1,4 @@
-//! A pass against its baseline: counts and expected counts over any run of samples, for all panels, each panel and each energy.
+//! Observed and expected background counts over any run of samples in a pass: in total, per panel and per energy band.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,12 +6,12 @@ use std::ops::Range;
 use super::baseline::{Baseline, ends};
 use super::slice::{Slice, add_bands};
 
-/// Panels beyond this number count in the sum only; bounds memory.
+/// Bounds memory use. Further panels contribute only to the total.
 const PANELS_MAX: usize = 64;
-/// A panel that should have counted this much and counted nothing is dead.
+/// A panel with zero counts is considered dead if at least this many were expected.
 const DEAD_COUNTS: f64 = 30.0;
 
-/// Counts, and the counts that an empty lane would give.
+/// Observed counts, and the counts expected from an empty lane.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Tally {
     pub(super) counts: f64,
@@ -19,7 +19,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    /// The count rate as a multiple of the background; none if no panel was live.
+    /// Returns the count rate as a multiple of the background, or `None` if no panel was live.
     pub(super) fn level(self) -> Option<f64> {
         (self.expected > 0.0).then(|| self.counts / self.expected)
     }
@@ -44,7 +44,7 @@ impl Tally {
     }
 }
 
-/// Running sums of tallies, one for each sample.
+/// Prefix sums of the per-sample tallies.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Series(Vec<Tally>);
 
@@ -63,7 +63,7 @@ impl Series {
     }
 }
 
-/// A part of the counts, such as one panel or the energies below a boundary, beside all that it is a part of.
+/// A subset of the counts, such as one panel or the energies below a boundary, paired with the total.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Share<'p> {
     part: &'p Series,
@@ -71,7 +71,8 @@ pub(super) struct Share<'p> {
 }
 
 impl Share<'_> {
-    /// Log of the part's level over that of the rest, with its Poisson variance. A shadow, which scales both, leaves it at zero.
+    /// Returns the log of the ratio between the subset's level and the remainder's, and its Poisson variance. Shadowing
+    /// scales both equally, so it does not affect the ratio.
     pub(super) fn log_ratio(&self, samples: &Range<usize>) -> Option<(f64, f64)> {
         let part = self.part.over(samples);
         let rest = self.whole.over(samples).minus(part);
@@ -81,11 +82,11 @@ impl Share<'_> {
     }
 }
 
-/// One panel with a background of its own.
+/// The counts of a panel that has an individual baseline.
 #[derive(Debug, Clone)]
 pub(super) struct PanelSeries {
     pub(super) series: Series,
-    /// Relative variance of its background, from counting.
+    /// Relative Poisson variance of the panel's background.
     pub(super) variance: f64,
 }
 
@@ -93,7 +94,7 @@ pub(super) struct PanelSeries {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Total {
     pub(super) series: Series,
-    /// When each sample ends, seconds since the pass began.
+    /// End time of each sample, in seconds since the start of the pass.
     ends_s: Vec<f64>,
 }
 
@@ -111,7 +112,7 @@ impl Total {
         self.ends_s.len()
     }
 
-    /// When a sample begins, or the pass ends, seconds.
+    /// Returns the start time of `sample` in seconds. An index of `len()` gives the end of the pass.
     pub(super) fn start_s(&self, sample: usize) -> f64 {
         let before = sample.checked_sub(1).and_then(|before| self.ends_s.get(before));
         before.copied().unwrap_or(0.0)
@@ -121,25 +122,25 @@ impl Total {
         self.start_s(samples.end) - self.start_s(samples.start)
     }
 
-    /// The fewest samples before `end` that last a second; all of them if they last less.
+    /// Returns the shortest run that ends at `end` and lasts one second, or `0..end` if that is shorter.
     pub(super) fn second_before(&self, end: usize) -> Range<usize> {
-        /// Device clocks jitter.
+        /// Slightly under one second, to allow for device clock jitter.
         const SECOND: f64 = 0.95;
         let latest = self.start_s(end) - SECOND;
         self.ends_s.partition_point(|end_s| *end_s <= latest)..end
     }
 }
 
-/// A whole pass.
+/// The count series of a complete pass.
 #[derive(Debug, Clone)]
 pub(super) struct Profile {
     pub(super) total: Total,
     pub(super) panels: BTreeMap<String, PanelSeries>,
-    /// For each energy band, the counts up to and in it.
+    /// For each energy band, the counts in that band and all lower ones.
     up_to_band: Vec<Series>,
-    /// Variance of counts over that of Poisson counts, at least 1.
+    /// Ratio of the observed variance to the Poisson variance. At least 1.
     pub(super) dispersion: f64,
-    /// Panels that counted nothing; they are left out.
+    /// Panels that reported zero counts. They are excluded from the series.
     pub(super) dead: Vec<String>,
 }
 
@@ -166,25 +167,25 @@ impl Profile {
         }
     }
 
-    /// All samples.
+    /// Returns the range of all sample indices.
     pub(super) fn all(&self) -> Range<usize> {
         0..self.total.len()
     }
 
-    /// Every run of samples within `span` that lasts about so many seconds, or is one longer sample.
+    /// Returns every sliding window within `span` that lasts about `seconds`. A window has at least one sample.
     pub(super) fn runs(&self, span: &Range<usize>, seconds: f64) -> impl Iterator<Item = Range<usize>> + use<> {
         let sample_s = self.total.seconds(&self.all()) / self.total.len() as f64;
         let length = ((seconds / sample_s).round() as usize).clamp(1, self.total.len().max(1));
         (span.start + length..=span.end).map(move |end| end - length..end)
     }
 
-    /// For each boundary between energy bands, the counts below it.
+    /// Returns the counts below each boundary between energy bands.
     pub(super) fn low_energies(&self) -> impl Iterator<Item = Share<'_>> {
         let split = self.up_to_band.split_last().into_iter();
         split.flat_map(|(whole, parts)| parts.iter().map(move |part| Share { part, whole }))
     }
 
-    /// Each panel's part of the counts.
+    /// Returns each panel's counts as a subset of the total.
     pub(super) fn panel_shares(&self) -> impl Iterator<Item = Share<'_>> {
         self.panels.values().map(|panel| Share {
             part: &panel.series,
@@ -193,7 +194,7 @@ impl Profile {
     }
 }
 
-/// Sorted by name.
+/// Returns the names of the dead panels, sorted.
 fn dead_panels(slices: &[Slice], baseline: &Baseline) -> Vec<String> {
     let mut sums: BTreeMap<&str, Tally> = BTreeMap::new();
     for panel in slices.iter().flat_map(|slice| &slice.panels) {
@@ -229,7 +230,8 @@ fn by_panel(slices: &[Slice], baseline: &Baseline) -> BTreeMap<String, PanelSeri
     panels
 }
 
-/// Where the background has no bands, or others than the pass, the ends of the pass give the background's shape.
+/// Builds the cumulative series for each energy band. If the baseline's bands are missing or have a different layout,
+/// the background spectrum is estimated from the ends of the pass.
 fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series> {
     let layout = slices.iter().map(|slice| slice.bands.len()).find(|bands| *bands > 0);
     let mut shape = baseline.bands.clone();
@@ -255,12 +257,13 @@ fn by_energy(slices: &[Slice], total: &Total, baseline: &Baseline) -> Vec<Series
     up_to_band
 }
 
-/// From the median second difference between samples, which a smooth shadow or source hardly changes.
+/// Estimates overdispersion from the median squared second difference between samples, which is insensitive to a smooth
+/// shadow or source.
 fn dispersion<'s>(series: impl Iterator<Item = &'s Series>) -> f64 {
     /// The median of a squared standard normal variable.
     const MEDIAN: f64 = 0.455;
     const VALUES_MIN: usize = 24;
-    /// More scatter than this is the vehicle's structure.
+    /// Variation beyond this is attributed to the vehicle's structure rather than noise.
     const DISPERSION_MAX: f64 = 4.0;
     let squared = |series: &Series, at: usize| {
         let [before, here, after] = [at - 2, at - 1, at].map(|at| series.over(&(at..at + 1)));

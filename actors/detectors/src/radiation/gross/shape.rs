@@ -1,7 +1,8 @@
-//! Whether the count rate along a vehicle has the shape of a load, or of a point source.
+//! Classifies the count rate profile along a vehicle as a distributed load or a point source.
 //!
-//! Three models are fitted by least squares: a load (a plateau with soft edges), a point source, and both. Below the open
-//! background any level may be a shadow, so data and models are compared above it only. Positions are shares of the pass.
+//! Three models are fitted by least squares: a load (a plateau with soft edges), a point source, and their sum.
+//! Shadowing can produce any level below the empty-lane background, so both data and models are clamped to at least
+//! that level. Positions are fractions of the pass.
 
 use std::f64::consts::{LN_2, PI};
 use std::ops::Range;
@@ -11,26 +12,27 @@ use super::profile::Profile;
 
 /// A pass is fitted in at most this many bins, about a metre each.
 const BINS_MAX: usize = 24;
-/// Uncertainty of a bin from the varying shadow, as a share of the background.
+/// Per-bin uncertainty caused by varying shadowing, as a fraction of the background.
 const SHADOW_SIGMA: f64 = 0.025;
-/// The same from uneven stowage, as a share of the level above the background.
+/// Per-bin uncertainty caused by uneven stowage, as a fraction of the excess over the background.
 const STOWAGE_SIGMA: f64 = 0.05;
-/// The widest that a point source appears: about 4.8 m of a 22 m course, or this many seconds at 7 km/h.
+/// Maximum apparent width of a point source, as a fraction of the pass (about 4.8 m of 22 m) and in seconds (at 7
+/// km/h).
 const POINT_WIDTH: f64 = 0.22;
 const POINT_WIDTH_S: f64 = 2.4;
-/// By how much in chi-squared a load must fit better than a point source.
+/// The load model must beat the point model by this much chi-squared.
 const LOAD_MARGIN: f64 = 2.0;
-/// By how much a point source must improve the fit of a load to count.
+/// Adding a point source to the load model must reduce chi-squared by this much to be significant.
 const POINT_MARGIN: f64 = 11.0;
-/// Peaks up to this share of the background plus the load's height are uneven stowage.
+/// Peaks up to this fraction of the background plus the load's height are attributed to uneven stowage.
 const UNEVEN: f64 = 0.12;
-/// The highest chi-squared for each bin of a load that fits.
+/// Maximum chi-squared per bin for an acceptable load fit.
 const MISFIT_MAX: f64 = 3.0;
 
-/// What the count rate along a vehicle shows.
+/// The shape of the count rate profile along a vehicle.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Shape {
-    /// An even load in front of the panels during these samples.
+    /// A uniform load that spans these samples.
     Load(Range<usize>),
     /// No wider than a point source.
     Point,
@@ -47,7 +49,7 @@ struct Bin {
     sigma: f64,
 }
 
-/// How the response falls off beside a source: panels with collimators or behind cargo have no long tails.
+/// How the detector response falls off with distance from a source. Collimators or cargo remove the long tails.
 #[derive(Debug, Clone, Copy)]
 enum Response {
     Collimated,
@@ -57,7 +59,7 @@ enum Response {
 const RESPONSES: [Response; 2] = [Response::Collimated, Response::InverseSquare];
 
 impl Response {
-    /// A point source, 1 at its peak; `offset` in full widths at half maximum.
+    /// Returns the response to a point source, normalised to a peak of 1. `offset` is in full widths at half maximum.
     fn point(self, offset: f64) -> f64 {
         let squared = 4.0 * offset * offset;
         match self {
@@ -84,7 +86,7 @@ impl Response {
     }
 }
 
-/// The shape of a pass whose load, if it has one, takes at least the share `length_min` of it.
+/// Classifies `profile`. A load must span at least the fraction `length_min` of the pass.
 pub(super) fn of(profile: &Profile, length_min: f64) -> Shape {
     let Some(pass) = Pass::new(profile, length_min) else {
         return Shape::Point;
@@ -109,29 +111,27 @@ pub(super) fn of(profile: &Profile, length_min: f64) -> Shape {
 /// The lowest and highest value of a parameter.
 type Bounds = (f64, f64);
 
-/// The level that a source stands on.
+/// Bounds on the shadowed background level beneath a source.
 const FLOOR: Bounds = (1.0 - SHADOW_MAX, 1.0);
 const ANYWHERE: Bounds = (0.0, 1.0);
-/// How long the edge of a load takes to pass the panels.
+/// Bounds on the width of a load's edge, as a fraction of the pass.
 const BLUR: Bounds = (0.02, 0.2);
 const USUAL_BLUR: f64 = 0.15;
 /// Fits start from a deep and from a light shadow.
 const START_FLOORS: [f64; 2] = [0.6, 0.95];
 
-/// A pass as it is fitted.
+/// A binned pass, with the bounds of the fit parameters.
 struct Pass {
     bins: Vec<Bin>,
     /// The highest bin.
     top: Bin,
     height: Bounds,
-    /// Of a load.
     length: Bounds,
-    /// Of a point source.
     width: Bounds,
 }
 
 impl Pass {
-    /// None if nothing rises above the open background.
+    /// Returns `None` if no bin exceeds the empty-lane background.
     fn new(profile: &Profile, length_min: f64) -> Option<Self> {
         let bins = bins(profile);
         let top = *bins.iter().max_by(|a, b| a.level.total_cmp(&b.level))?;
@@ -145,14 +145,14 @@ impl Pass {
         })
     }
 
-    /// Centre and length of the stretch that holds the top and all bins that are chosen.
+    /// Returns the centre and length of the range that covers the highest bin and all bins matching `predicate`.
     fn stretch(&self, chosen: impl Fn(&Bin) -> bool) -> (f64, f64) {
         let places = self.bins.iter().filter(|bin| chosen(bin)).map(|bin| bin.at);
         let (from, to) = places.fold((self.top.at, self.top.at), |(from, to), at| (from.min(at), to.max(at)));
         (from.midpoint(to), to - from)
     }
 
-    /// Floor, and the load's height, centre, length and blur.
+    /// Fits `[floor, height, centre, length, blur]` of a load.
     fn fit_load(&self) -> Fit<5> {
         let (centre, length) = self.stretch(|bin| bin.level - 1.0 >= (self.top.level - 1.0) / 3.0);
         let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, centre, length, USUAL_BLUR]);
@@ -160,14 +160,15 @@ impl Pass {
         self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.length, BLUR])
     }
 
-    /// Floor, and the peak's height, centre and width.
+    /// Fits `[floor, height, centre, width]` of a point source.
     fn fit_point(&self) -> Fit<4> {
         let starts = START_FLOORS.map(|floor| [floor, self.top.level - floor, self.top.at, self.width.1]);
         let model = |response: Response, at, [floor, peak @ ..]: [f64; 4]| floor + response.peak(at, peak);
         self.fit(model, starts, [FLOOR, self.height, ANYWHERE, self.width])
     }
 
-    /// Floor, load and peak. Starts from a small peak on the fitted load, and from the fitted peak on a low, long load.
+    /// Fits the floor, a load and a peak together. Tries two starting points: a small peak on the fitted load, and the
+    /// fitted peak on a low, long load.
     fn fit_both(&self, load: &Fit<5>, point: &Fit<4>) -> Fit<8> {
         let [floor, height, centre, length, blur] = load.parameters;
         let on_load = [
@@ -219,7 +220,7 @@ impl Pass {
         self.fit(model, [on_load, under_peak], bounds)
     }
 
-    /// The best fit from either start with either response.
+    /// Returns the best fit over both starting points and both response shapes.
     fn fit<const N: usize>(
         &self,
         model: impl Fn(Response, f64, [f64; N]) -> f64,
@@ -269,7 +270,8 @@ struct Fit<const N: usize> {
     chi_squared: f64,
 }
 
-/// Least squares within bounds by compass search: each parameter's step grows while it helps and shrinks when it does not.
+/// Solves a bounded least-squares problem by compass search. Each parameter's step grows after an improvement and
+/// shrinks otherwise.
 fn least_squares<const N: usize>(
     bins: &[Bin],
     model: impl Fn(f64, [f64; N]) -> f64,

@@ -1,8 +1,9 @@
-//! A simulated plastic portal, built from the figures of one real day: four panels, 1,650 gamma and 2.6 neutron counts a second,
-//! samples of 0.2 s, and vehicles that shadow 37 % of the background (22 to 49 % from the 5th to the 95th percentile).
+//! A simulated plastic portal, based on one day of real data: four panels, 1,650 gamma and 2.6 neutron counts per
+//! second, 0.2 s samples, and vehicles that block 37 % of the background (22 to 49 % from the 5th to the 95th
+//! percentile).
 //!
-//! The rest is assumed: the vehicles' structure, a background that is 1.5 % off, variance 1.2 times that of Poisson counts, energy
-//! windows, and their drift.
+//! The rest is assumed: the vehicles' structure, a background error of 1.5 %, a variance of 1.2 times Poisson, and the
+//! energy windows and their drift.
 
 use portcullis_domain::reading::{
     DetectorCounts, DetectorDescription, DetectorMaterial, EnergyWindow, RadiationKind, RadiationSample, Spectrum,
@@ -12,12 +13,13 @@ use crate::test_noise::Noise;
 
 const GAMMA_CPS: f64 = 1_650.0;
 const NEUTRON_CPS: f64 = 2.6;
-/// Each panel's share of the background and how deep the shadow on it is: the lower ones stand behind wheels and chassis.
+/// Each panel's fraction of the background, and its relative shadow depth. Wheels and chassis shadow the lower panels
+/// more.
 const PANELS: [(f64, f64); 4] = [(0.27, 1.1), (0.22, 0.9), (0.28, 1.1), (0.23, 0.9)];
 const OVERDISPERSION: f64 = 0.2;
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
 
-/// Shares of the counts in the four windows.
+/// Fraction of the counts in each of the four energy windows.
 pub(super) type Energies = [f64; 4];
 const BACKGROUND: Energies = [0.55, 0.29, 0.12, 0.04];
 pub(super) const POTASSIUM: Energies = [0.45, 0.28, 0.20, 0.07];
@@ -25,7 +27,7 @@ pub(super) const URANIUM_235: Energies = [0.96, 0.035, 0.005, 0.0];
 pub(super) const CAESIUM: Energies = [0.55, 0.44, 0.01, 0.0];
 pub(super) const COBALT: Energies = [0.38, 0.30, 0.30, 0.02];
 
-/// What the panels report beside their counts.
+/// The energy information that the panels report in addition to total counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Output {
     Gross,
@@ -37,7 +39,7 @@ pub(super) enum Output {
 pub(super) struct Site {
     pub(super) sample_s: f64,
     pub(super) output: Output,
-    /// 0 if none is measured.
+    /// Duration of the background measurement in seconds, or 0 for none.
     pub(super) background_s: f64,
 }
 
@@ -47,17 +49,18 @@ pub(super) const DAY: Site = Site {
     background_s: 30.0,
 };
 
-/// Something that radiates.
+/// A simulated radiation source.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Source {
-    /// Its highest count rate, as a multiple of the background.
+    /// Peak count rate, as a multiple of the background.
     pub(super) strength: f64,
     pub(super) energies: Energies,
-    /// Each panel's share of it.
+    /// Fraction of the counts that each panel receives.
     pub(super) panels: [f64; 4],
-    /// It fills the box; else it is a point, seen for 2.2 s at half its height.
+    /// Whether the source fills the container. Otherwise it is a point source, with a full width at half maximum of 2.2
+    /// s.
     pub(super) extended: bool,
-    /// Neutrons a second at its peak.
+    /// Peak neutron counts per second.
     pub(super) neutron_cps: f64,
 }
 
@@ -81,12 +84,12 @@ impl Source {
     }
 }
 
-/// A tractor with a 40-foot box in three parts of differing density, or with a 20-foot box at the rear; metres from its front.
+/// A tractor with either a 40-foot container in three sections of different density, or a 20-foot container at the
+/// rear. Positions are in metres from the front.
 struct Vehicle {
-    /// From, to, and the share of the background that the part shadows.
+    /// Each section's start, end, and fraction of the background blocked.
     parts: Vec<(f64, f64, f64)>,
     cargo: (f64, f64),
-    /// Where a point source is.
     hidden_at: f64,
     speed_m_s: f64,
 }
@@ -134,7 +137,7 @@ impl Vehicle {
     }
 }
 
-/// How much of the panels' view a stretch of the vehicle fills.
+/// Returns the fraction of the panels' field of view filled by the vehicle section `from..to`.
 fn in_view(at: f64, from: f64, to: f64) -> f64 {
     (((at - from) / 1.5).tanh() - ((at - to) / 1.5).tanh()) / 2.0
 }
@@ -146,7 +149,7 @@ pub(super) struct Pass {
 }
 
 impl Site {
-    /// Vehicles with an extended source carry a 40-foot box.
+    /// Simulates one pass. Vehicles with an extended source always carry a 40-foot container.
     pub(super) fn pass(&self, seed: u64, sources: &[Source]) -> Pass {
         let noise = &mut Noise(seed);
         let vehicle = Vehicle::draw(noise, sources.iter().any(|source| source.extended));
@@ -232,7 +235,7 @@ impl Site {
     }
 }
 
-/// 128 channels, with each window's counts in its middle.
+/// Builds a 128-channel spectrum, with each window's counts in the channel at the window's centre.
 fn spectrum(windows: [u64; 4]) -> Spectrum {
     const CHANNEL_KEV: f64 = 24.0;
     let mut counts = vec![0; 128];
@@ -246,7 +249,8 @@ fn spectrum(windows: [u64; 4]) -> Spectrum {
 }
 
 impl Pass {
-    /// Whether a portal monitor alarms: the sum over a second is five deviations above the measured background.
+    /// Returns whether a conventional monitor would alarm: a one-second total five standard deviations above the
+    /// measured background.
     pub(super) fn five_sigma(&self) -> bool {
         let gamma = |sample: &RadiationSample| {
             sample.detectors[1..]

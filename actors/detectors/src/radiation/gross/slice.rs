@@ -2,23 +2,23 @@
 
 use portcullis_domain::reading::{DetectorCounts, RadiationKind, RadiationSample};
 
-/// A spectrum of up to this many channels is a set of energy windows.
+/// A spectrum with at most this many channels is treated as a set of energy windows.
 pub(in crate::radiation) const WINDOW_CHANNELS_MAX: usize = 16;
-/// A longer one is summed into this many bands, each twice as wide as the one below. Plastic has no peaks to resolve.
+/// Longer spectra are summed into this many octave bands. That is enough because plastic resolves no peaks.
 const SPECTRUM_BANDS: u32 = 6;
-/// Windows that begin above this energy leave the low energies out, keV.
+/// If the lowest window starts above this energy, counts outside the windows are assumed to be low-energy.
 const LOW_ENERGY_KEV: f64 = 100.0;
 
-/// One sample.
+/// The gamma counts of one sample.
 #[derive(Debug, Clone)]
 pub(super) struct Slice {
     pub(super) real_s: f64,
     pub(super) panels: Vec<Panel>,
-    /// Counts of all panels by energy, lowest first; empty if they are not told apart.
+    /// Total counts per energy band, lowest first. Empty if there is no energy information.
     pub(super) bands: Vec<f64>,
 }
 
-/// What one panel counted.
+/// One panel's counts in a sample.
 #[derive(Debug, Clone)]
 pub(super) struct Panel {
     pub(super) name: String,
@@ -40,7 +40,8 @@ impl Slice {
             .filter(|detector| detector.kind == RadiationKind::Gamma)
         {
             let live_s = match (detector.live_time_us, detector.counts) {
-                // A panel that counted was live, whatever it reports. Real time can only understate its rate.
+                // A panel with counts cannot have zero live time. Fall back to real time, which can only understate the
+                // rate.
                 (0, 1..) => real_s,
                 (live_us, _) => live_us as f64 / 1e6,
             };
@@ -56,13 +57,13 @@ impl Slice {
         slice
     }
 
-    /// Counts a second of all panels together.
+    /// Returns the total counts per second of all panels.
     pub(super) fn cps(&self) -> f64 {
         self.panels.iter().map(|panel| panel.counts / panel.live_s).sum()
     }
 }
 
-/// Adds bands to a sum. The first set the layout; those of another layout are left out.
+/// Adds `bands` to `sum` element-wise. An empty `sum` adopts their layout. Bands with a different layout are ignored.
 pub(super) fn add_bands(sum: &mut Vec<f64>, bands: &[f64]) {
     if sum.is_empty() {
         sum.extend(bands);

@@ -1,4 +1,4 @@
-//! Plastic portals on the simulated site.
+//! Tests the gross-count alarms against a simulated plastic portal.
 
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
@@ -10,7 +10,7 @@ use crate::radiation::{PortalInterpreter, UNEXPLAINED_WEIGHT, VERSION};
 use crate::test_noise::Noise;
 use crate::{Interpretation, WEIGHT_CAP};
 
-/// From about this weight on the shipped policy holds a container.
+/// The approximate weight at which the shipped policy holds a container.
 const HOLD_WEIGHT: i32 = 5_700;
 const WINDOWS: Site = Site {
     output: Output::Windows,
@@ -62,14 +62,14 @@ fn is_held(found: &Interpretation) -> bool {
     has(found, FindingCode::GammaUnexplained) || has(found, FindingCode::NeutronAlarm) || weight(found) >= HOLD_WEIGHT
 }
 
-/// How many of so many passes are held.
+/// Simulates `passes` passes and returns the number that are held.
 fn held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64) -> usize {
     (0..passes)
         .filter(|seed| is_held(&interpret(&site.pass(*seed, sources), manifest)))
         .count()
 }
 
-/// Why the goods do not explain the alarm of a pass.
+/// Asserts that a simulated pass raises an unexplained alarm, and returns that finding's detail.
 fn refusal(site: Site, sources: &[Source], manifest: &Manifest) -> String {
     let found = interpret(&site.pass(1, sources), manifest);
     assert!(
@@ -210,7 +210,7 @@ fn a_point_source_inside_fertiliser_is_held() {
 fn a_pass_that_shows_no_empty_lane_does_not_speak_for_innocence() {
     let whole = interpret(&NO_BACKGROUND.pass(3, &[]), &Manifest::default());
     assert!(weight(&whole) < 0 && whole.ability == Ability::Clear, "{whole:?}");
-    // Only the stretch beside a radiating load was recorded.
+    // Keep only samples taken while the radioactive load was in view.
     let mut pass = NO_BACKGROUND.pass(3, &[Source::load(3.0, CAESIUM)]);
     let count = pass.samples.len();
     pass.samples = pass.samples[count / 2..count * 3 / 4].to_vec();
@@ -241,7 +241,7 @@ fn plastic_spectra_are_never_fitted_with_nuclide_templates() {
         PortalInterpreter::new(&pass.samples[0], &[], &Manifest::default()).version(),
         VERSION
     );
-    // Beside the panels stands a crystal that is too small to see the source.
+    // Add a NaI crystal that is too small to detect the source.
     let quiet = site.pass(5, &[]);
     let of_quiet = quiet.background.iter().chain(&quiet.samples);
     for (sample, quiet) in pass.background.iter_mut().chain(&mut pass.samples).zip(of_quiet) {
@@ -290,7 +290,7 @@ fn extreme_counts_times_and_windows_give_bounded_weights() {
     }
 }
 
-/// Percent of so many passes for which something holds, from other seeds than the tests use.
+/// Returns the percentage of `passes` seeds that satisfy `predicate`. The seeds differ from those in the tests above.
 fn percent(passes: u64, holds: impl Fn(u64) -> bool) -> f64 {
     const FIRST_SEED: u64 = 1_000_000;
     100.0 * (FIRST_SEED..FIRST_SEED + passes).filter(|seed| holds(*seed)).count() as f64 / passes as f64

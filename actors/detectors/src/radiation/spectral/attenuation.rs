@@ -1,13 +1,13 @@
-//! How matter takes photons out of a beam and how they scatter on electrons.
+//! Photon attenuation coefficients and Compton scattering formulas.
 
-/// Electron rest energy, keV.
+/// Electron rest energy, in keV.
 pub(super) const ELECTRON_KEV: f64 = 510.999;
 
-/// A material as photons see it.
+/// The photon attenuation properties of a material.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Material {
-    /// Total mass attenuation without coherent refinements, by energy in keV, cm²/g: NIST XCOM (Hubbell and Seltzer,
-    /// NISTIR 5632), rounded to three digits.
+    /// Pairs of energy in keV and total mass attenuation coefficient in cm²/g, with no separate treatment of coherent
+    /// scattering. From NIST XCOM (Hubbell and Seltzer, NISTIR 5632), rounded to three digits.
     table: &'static [(f64, f64)],
     /// Electrons per gram in units of Avogadro's number: the mean of Z/A.
     z_over_a: f64,
@@ -61,7 +61,7 @@ pub(super) const IRON: Material = Material {
     z_over_a: 0.466,
 };
 
-/// Sodium iodide, above the K edge of iodine. Gram for gram, CsI, LaBr3 and CZT absorb much the same.
+/// Sodium iodide, above the K edge of iodine. CsI, LaBr3 and CZT have similar mass attenuation.
 pub(super) const SODIUM_IODIDE: Material = Material {
     table: &[
         (34.0, 29.0),
@@ -134,7 +134,7 @@ pub(super) const LEAD: Material = Material {
     z_over_a: 0.396,
 };
 
-/// Uranium, with its K edge; plutonium is much the same.
+/// Uranium, with its K edge. Also approximates plutonium.
 pub(super) const URANIUM: Material = Material {
     table: &[
         (40.0, 19.8),
@@ -160,7 +160,8 @@ pub(super) const URANIUM: Material = Material {
 };
 
 impl Material {
-    /// Total mass attenuation at an energy, cm²/g: log-log between the points of the table, the nearest beyond them.
+    /// Returns the total mass attenuation coefficient, in cm²/g. Interpolates log-log within the table, and clamps
+    /// outside it.
     pub(super) fn total(&self, kev: f64) -> f64 {
         let above = self.table.partition_point(|(energy, _)| *energy < kev);
         let below = above.checked_sub(1).and_then(|index| self.table.get(index));
@@ -174,18 +175,19 @@ impl Material {
         }
     }
 
-    /// Mass attenuation by incoherent scattering, cm²/g, at most the total.
+    /// Returns the mass attenuation coefficient for incoherent scattering, in cm²/g, capped at the total.
     pub(super) fn scattering(&self, kev: f64) -> f64 {
         (AVOGADRO_BARN * self.z_over_a * klein_nishina_total(kev)).min(self.total(kev))
     }
 }
 
-/// Avogadro's number times a barn, cm²/mol.
+/// Avogadro's number times one barn, in cm²/mol.
 const AVOGADRO_BARN: f64 = 0.602_214;
-/// Classical electron radius squared, barn.
+/// Classical electron radius squared, in barns.
 const RADIUS_SQUARED_BARN: f64 = 0.079_407_9;
 
-/// Klein-Nishina cross-section of an electron, barn (Evans, The Atomic Nucleus, 1955, ch. 23, eq. 4.1).
+/// Returns the total Klein-Nishina cross-section per electron, in barns (Evans, The Atomic Nucleus, 1955, ch. 23, eq.
+/// 4.1).
 pub(super) fn klein_nishina_total(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     let log = libm::log(1.0 + 2.0 * a);
@@ -194,13 +196,14 @@ pub(super) fn klein_nishina_total(kev: f64) -> f64 {
     std::f64::consts::TAU * RADIUS_SQUARED_BARN * (first + rest)
 }
 
-/// The most an electron can get from a photon by scattering: the Compton edge, keV.
+/// Returns the maximum energy that a scattering photon can transfer to an electron, in keV.
 pub(super) fn compton_edge(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     kev * 2.0 * a / (1.0 + 2.0 * a)
 }
 
-/// Klein-Nishina cross-section by electron energy, barn per keV; zero above the edge (Evans, ch. 23, eq. 5.6).
+/// Returns the differential Klein-Nishina cross-section at an electron energy, in barns per keV. Zero above the Compton
+/// edge (Evans, ch. 23, eq. 5.6).
 pub(super) fn klein_nishina(kev: f64, electron_kev: f64) -> f64 {
     if electron_kev < 0.0 || electron_kev > compton_edge(kev) {
         return 0.0;
@@ -212,7 +215,7 @@ pub(super) fn klein_nishina(kev: f64, electron_kev: f64) -> f64 {
     std::f64::consts::PI * RADIUS_SQUARED_BARN / (a * a * ELECTRON_KEV) * shape
 }
 
-/// Energy of a photon after it has scattered by an angle with this cosine, keV.
+/// Returns the photon's energy in keV after scattering through an angle with the given `cosine`.
 pub(super) fn scattered_kev(kev: f64, cosine: f64) -> f64 {
     kev / (1.0 + kev / ELECTRON_KEV * (1.0 - cosine))
 }

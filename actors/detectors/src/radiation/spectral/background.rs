@@ -9,33 +9,34 @@ use super::grid::{Grid, cumulative};
 use super::response::Detector;
 use super::slices::{Reader, Slice};
 
-/// Bins in which a measured background is kept: a multiple of those of every detector.
+/// Number of bins in which a measured background is stored. A multiple of every detector's bin count.
 const FINE_BINS: usize = 3_072;
-/// A bin of a background that holds so many counts is known by itself; fewer are seen together with their neighbours.
+/// Bins with fewer counts are smoothed with their neighbours.
 const ENOUGH: f64 = 10.0;
-/// What the neighbours say about such a bin is worth so many counts of its own.
+/// Weight of the neighbours' mean when smoothing a bin, in pseudo-counts.
 const NEIGHBOURS: f64 = 5.0;
-/// How far neighbours may be away, as one part in so many of the grid.
+/// The maximum smoothing radius is the number of bins divided by this.
 const REACH: usize = 16;
-/// Nothing counted is no rate of nothing (Jeffreys).
+/// Pseudo-counts that prevent zero counts from giving a zero rate.
 const UNSEEN: f64 = 0.5;
 
 /// Spectrum of an empty portal.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SpectralBackground {
-    /// The counts it is made of.
+    /// The raw counts.
     slice: Slice,
-    /// Counts by bin and second of live time of one detector.
+    /// Smoothed counts per bin, per second of one detector's live time.
     rates: Vec<f64>,
-    /// The same counts on a grid that is fine enough to shift peaks on.
+    /// The raw counts on a grid fine enough for applying gain shifts.
     fine: (Grid, Slice),
-    /// Gross counts, of which the neutrons are used.
+    /// The gross-count background. Only its neutron rate is used.
     gross: Option<Background>,
     origin: Origin,
 }
 
 impl SpectralBackground {
-    /// The background that samples of an empty portal show to a kind of detector; none without a usable spectrum.
+    /// Builds the background for `detector` from samples of an empty portal. Returns `None` if they have no usable
+    /// spectrum.
     pub fn measured<'s>(
         detector: &Detector,
         samples: impl IntoIterator<Item = &'s RadiationSample> + Clone,
@@ -48,7 +49,7 @@ impl SpectralBackground {
         Self::of(fine, Background::measured(samples), Origin::Measured)?.regridded(detector.bins)
     }
 
-    /// The same background on a grid of so many bins; none if it covers none of them.
+    /// Resamples the background to `bins` bins. Returns `None` if it covers none of them.
     pub(super) fn regridded(self, bins: usize) -> Option<Self> {
         let (grid, fine) = &self.fine;
         let slice = Slice {
@@ -64,7 +65,7 @@ impl SpectralBackground {
         })
     }
 
-    /// The background that counts on the grid show; none without counts or live time.
+    /// Builds a background from binned counts. Returns `None` if there are no counts or no live time.
     pub fn of(slice: Slice, gross: Option<Background>, origin: Origin) -> Option<Self> {
         let sum: f64 = slice.counts.iter().sum();
         if !(slice.live_s > 0.0 && sum > 0.0 && sum.is_finite() && slice.first < slice.end) {
@@ -80,13 +81,14 @@ impl SpectralBackground {
         })
     }
 
-    /// How many bins it has.
+    /// Returns the number of bins.
     pub fn bins(&self) -> usize {
         self.rates.len()
     }
 
-    /// Counts expected in a slice, by bin, and the variance of that from counting the background. Errors of neighbours that
-    /// were seen together add up over a wide template as those of single bins do.
+    /// Returns the expected counts per bin for `slice`, and their variance from the background's counting statistics.
+    /// Smoothing is ignored in the variance, since over a wide template the errors of smoothed bins add up like those
+    /// of independent ones.
     pub fn expected(&self, slice: &Slice) -> (Vec<f64>, Vec<f64>) {
         let expected: Vec<f64> = self.rates.iter().map(|rate| rate * slice.live_s).collect();
         let share = slice.live_s / self.slice.live_s * self.doubt();
@@ -94,14 +96,15 @@ impl SpectralBackground {
         (expected, variance)
     }
 
-    /// Counts expected in a slice on this grid if the gain has changed by a factor since the background was measured.
+    /// Returns the expected counts for `slice` on `grid`, if the gain has changed by the factor `gain` since the
+    /// background was measured.
     pub(super) fn expected_at(&self, grid: &Grid, slice: &Slice, gain: f64) -> Vec<f64> {
         let (fine_grid, fine) = &self.fine;
         let mut shifted = Slice {
             counts: grid.resampled(fine_grid, &fine.counts, gain),
             ..self.slice
         };
-        // What would come from beyond the calibrated range is taken to be as it was.
+        // Bins that would be filled from outside the calibrated range keep their unshifted counts.
         let known = fine_grid
             .edges_kev()
             .get(fine.first)
@@ -116,48 +119,48 @@ impl SpectralBackground {
         means(&shifted).into_iter().map(|counts| counts * share).collect()
     }
 
-    /// Its counts as finely as they are known, with their grid.
+    /// Returns the finest available grid, and the counts on it.
     pub(super) fn fine(&self) -> &(Grid, Slice) {
         &self.fine
     }
 
-    /// How much less a background is known than counting alone would let it be. In one of a few seconds most bins are made out with
-    /// the help of their neighbours, and what is wrong with those is wrong with all of them; out of a pass it is the quieter of two ends,
-    /// chosen for being low.
+    /// Returns the factor by which the variance exceeds pure counting statistics. In a background of a few seconds most
+    /// bins are smoothed, so their errors are correlated. A background taken from the pass is also biased low, because
+    /// it is the quieter of two ends.
     fn doubt(&self) -> f64 {
-        /// Seconds from which on a background gets to stand by itself.
+        /// The inflation decreases for live times above this.
         const BRIEF: f64 = 10.0;
         const OF_A_MOMENT: f64 = 3.0;
         1.0 + (OF_A_MOMENT - 1.0) * (BRIEF / self.slice.live_s).min(1.0)
     }
 
-    /// The bins that both cover.
+    /// Returns the bins covered by both this background and `slice`.
     pub fn common(&self, slice: &Slice) -> std::ops::Range<usize> {
         self.slice.first.max(slice.first)..self.slice.end.min(slice.end)
     }
 
-    /// Counts by second of live time of one detector.
+    /// Returns the counts per second of one detector's live time.
     pub fn cps(&self) -> f64 {
         self.slice.cps()
     }
 
-    /// How well its rate is known, as a share of it.
+    /// Returns the relative standard deviation of the rate.
     pub fn relative_deviation(&self) -> f64 {
         self.slice.relative_deviation()
     }
 
-    /// Where it comes from.
+    /// Returns the source of the estimate.
     pub fn origin(&self) -> Origin {
         self.origin
     }
 
-    /// Gross counts, if they are known.
+    /// Returns the gross-count background, if available.
     pub fn gross(&self) -> Option<&Background> {
         self.gross.as_ref()
     }
 }
 
-/// Counts of a background as they would be on average, by bin: where a bin holds few, its neighbours speak too.
+/// Estimates the mean counts per bin, smoothing low-count bins with their neighbours.
 fn means(slice: &Slice) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
     let before = cumulative(&slice.counts);
@@ -179,14 +182,14 @@ fn means(slice: &Slice) -> Vec<f64> {
             bins = around(reach);
         }
         let neighbours = (between(&bins) + UNSEEN) / bins.len() as f64;
-        // A gamma distribution with the neighbours' mean, made narrower by the bin's own counts.
+        // Posterior mean, given the bin's counts and a gamma prior with the neighbours' mean.
         (own + NEIGHBOURS) / (1.0 + NEIGHBOURS / neighbours)
     };
     slice.counts.iter().enumerate().map(mean).collect()
 }
 
-/// The continuum under the peaks of a spectrum, which are so many bins wide at half their height: statistics-sensitive
-/// non-linear iterative peak clipping (Ryan et al., Nucl. Instrum. Methods B 34 (1988) 396).
+/// Estimates the continuum under a spectrum's peaks by statistics-sensitive non-linear iterative peak clipping (SNIP;
+/// Ryan et al., Nucl. Instrum. Methods B 34 (1988) 396). `peak_bins` is the peaks' full width at half maximum.
 pub(super) fn continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
     let covered = slice.first..slice.end.min(slice.counts.len());
     let mut roots: Vec<f64> = means(slice).into_iter().map(libm::sqrt).collect();
@@ -197,6 +200,7 @@ pub(super) fn continuum(slice: &Slice, peak_bins: usize) -> Vec<f64> {
             roots[bin] = before[bin].min(0.5 * (before[bin - reach] + before[bin + reach]));
         }
     }
-    // Clipping follows the troughs of the noise, which is half a unit high after the root.
+    // Correct for bias: clipping follows the troughs of the noise, whose standard deviation is 1/2 after taking the
+    // square root.
     roots.into_iter().map(|root| root * root + 0.5 * root).collect()
 }

@@ -1,30 +1,33 @@
-//! Whether harmless nuclides owe their fit to a continuum that is not theirs.
+//! Detects fits in which benign nuclides have absorbed the continuum of another source.
 //!
-//! A fit may scale and bend a template's scatter, so a heavily shielded natural nuclide can imitate the bremsstrahlung of a beta
-//! emitter. Only its lines show that it is there. The thresholds are empirical: see `docs/adr/radiation.md`.
+//! A fit can scale and reshape a template's scatter component, so a heavily shielded natural nuclide can mimic the
+//! bremsstrahlung of a beta emitter. Only its gamma lines prove that the nuclide is present. The thresholds are
+//! empirical: see `docs/adr/radiation.md`.
 
 use super::fit::{Fit, Observation};
 use super::model::OF_BACKGROUND;
 use super::templates::Shielding;
 use crate::linear_algebra::{Cholesky, weighted_dot};
 
-/// The least share of an excess that the lines of natural nuclides must account for. Small crystals and bulk loads scatter up to
-/// three times as much as the templates.
+/// Minimum fraction of the excess counts that the lines of natural nuclides must account for. Small crystals and bulk
+/// loads scatter up to three times as much as the templates.
 const LINE_SHARE_MIN: f64 = 0.33;
-/// From this share of an excess on, a fitted continuum is more than an error of the templates' scatter.
+/// A fitted continuum above this fraction of the excess is too large to be an error in the templates' scatter.
 const CONTINUUM_SHARE: f64 = 0.45;
-/// The log-likelihood that it must win beside natural nuclides, and beside medical ones, many of which emit betas themselves.
+/// The log-likelihood improvement required of an added continuum. It is higher for medical nuclides, many of which are
+/// beta emitters themselves.
 const GAIN_BESIDE_NATURAL: f64 = 2.0;
 const GAIN_BESIDE_MEDICAL: f64 = 15.0;
-/// Sr-90 behind these is a soft, a medium and a hard continuum, which a fit bends to those of other emitters.
+/// With these shieldings, Sr-90 gives a soft, a medium and a hard continuum. The fit reshapes them to match other beta
+/// emitters.
 const CONTINUA: [Shielding; 3] = [Shielding::None, Shielding::Steel, Shielding::Holder];
 /// Bounds the weight of a nearly empty bin.
 const EXPECTED_MIN: f64 = 0.05;
-/// Keeps the equations solvable if a triangle lies outside the calibrated bins.
+/// Keeps the normal equations solvable if a triangular basis function lies outside the calibrated bins.
 const RIDGE: f64 = 1e-12;
 
 impl Observation<'_> {
-    /// Whether much of a fit's excess is a continuum that its nuclides' lines do not support.
+    /// Returns whether much of the excess in `fit` is a continuum that its nuclides' lines do not support.
     pub(super) fn has_bare_continuum(&self, fit: &Fit, natural: bool) -> bool {
         // Y-90 is medical, and looks exactly like its parent Sr-90.
         let mut nuclides = fit
@@ -36,7 +39,7 @@ impl Observation<'_> {
         } else {
             (0.0, GAIN_BESIDE_MEDICAL)
         };
-        // The lines are weak or not seen at all, in a measurement that would have shown them.
+        // True if the lines are weak or absent, even though the measurement is precise enough to detect them.
         let is_short =
             |(share, deviation): (f64, f64)| share < f64::max(least, 2.0 * deviation) && share + 2.0 * deviation < 1.0;
         nuclides.any(|nuclide| nuclide.lines.is_empty())
@@ -44,8 +47,8 @@ impl Observation<'_> {
             || self.prefers_continuum(fit, gain)
     }
 
-    /// The share of the excess that the nuclides account for if only their lines set their strength, and its standard deviation:
-    /// weighted least squares of their templates over a free smooth continuum.
+    /// Returns the fraction of the excess that the nuclides explain when scaled by their lines alone, and its standard
+    /// deviation. Fits their templates plus a free smooth continuum by weighted least squares.
     fn line_share(&self, fit: &Fit) -> Option<(f64, f64)> {
         let mut nuclides = vec![0.0; self.counts.len()];
         for (template, counts) in &fit.sources {
@@ -84,7 +87,8 @@ impl Observation<'_> {
         ))
     }
 
-    /// Whether an added beta emitter takes much of the excess, and wins more than `gain` in log-likelihood.
+    /// Returns whether an added beta emitter accounts for much of the excess and raises the log-likelihood by more than
+    /// `min_improvement`.
     fn prefers_continuum(&self, fit: &Fit, gain: f64) -> bool {
         let templates = self.templates();
         let total = |fit: &Fit| fit.seen.iter().sum::<f64>();

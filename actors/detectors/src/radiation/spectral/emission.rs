@@ -1,11 +1,12 @@
-//! What leaves a source: a nuclide's own photons with those of its usual impurities, less what the source itself absorbs.
+//! Models a source's emission: the photons of a nuclide and its typical impurities, minus self-absorption.
 
 use super::attenuation::URANIUM;
 use super::grid::Grid;
 use super::library::{AM241, Lines, TH228, U235};
 use super::nuclides::{self, Beta, Nuclide};
 
-/// K X-rays that radiation excites in uranium and plutonium metal, as shares of all (Bearden, Rev. Mod. Phys. 39 (1967) 78).
+/// Fluorescent K X-rays of uranium and plutonium metal, with relative intensities in percent (Bearden, Rev. Mod. Phys.
+/// 39 (1967) 78).
 const URANIUM_X_RAYS: Lines = &[(94.65, 29.0), (98.43, 47.0), (111.0, 18.0), (114.5, 6.0)];
 const PLUTONIUM_X_RAYS: Lines = &[(99.53, 29.0), (103.73, 47.0), (117.0, 24.0)];
 /// Pu-241 with U-237.
@@ -20,23 +21,23 @@ const TL202: Lines = &[(68.9, 22.0), (70.8, 38.0), (80.2, 16.0), (439.51, 91.5),
 const XE133M: Lines = &[(233.22, 10.1)];
 /// Li-7, excited by alpha particles in an Am-Li neutron source.
 const LI7: Lines = &[(477.6, 100.0)];
-/// C-12 is excited in an Am-Be source; its 4.4 MeV line shows as a hard continuum, like the gamma rays of fission.
+/// Intensity of the 4.4 MeV line of C-12 in an Am-Be source. It appears as a hard continuum, like fission gamma rays.
 const BERYLLIUM_HARD: f64 = 0.02;
-/// Gamma rays of fission fall off exponentially with this energy, keV (Maienschein et al., 1958).
+/// Scale of the exponential spectrum of fission gamma rays, in keV (Maienschein et al., 1958).
 const FISSION_KEV: f64 = 950.0;
-/// Share of the rule of thumb for bremsstrahlung that spectra of uranium show; a working value.
+/// Empirical correction to the rule-of-thumb bremsstrahlung yield, estimated from uranium spectra.
 const THICK_TARGET: f64 = 0.7;
 
-/// A form in which a nuclide is met.
+/// A typical composition and physical form of a source.
 #[derive(Debug, Clone, Copy)]
 struct Form {
-    /// Other emitters in it, with their activity for each decay of the nuclide.
+    /// Other emitters in the source, with their activity relative to the main nuclide.
     with: &'static [(Lines, f64)],
-    /// Activity of U-238 for each decay of the nuclide.
+    /// Activity of U-238 relative to the main nuclide.
     uranium_238: f64,
-    /// Gamma rays of fission per 100 decays.
+    /// Fission gamma rays per 100 decays.
     fission: f64,
-    /// It is metal or oxide, thick enough that photons come from its surface only.
+    /// Whether the source is metal or oxide so thick that photons escape only from its surface.
     bulk: bool,
 }
 
@@ -48,8 +49,8 @@ const PURE: Form = Form {
 };
 const BULK: Form = Form { bulk: true, ..PURE };
 
-/// The forms of a nuclide. Activities follow from half-lives and usual compositions (Reilly et al., Passive Nondestructive
-/// Assay of Nuclear Materials, 1991, ch. 7 and 8) and from the impurities that pharmacopoeias allow.
+/// Returns the typical forms of `nuclide`. Activities are derived from half-lives, typical compositions (Reilly et al.,
+/// Passive Nondestructive Assay of Nuclear Materials, 1991, ch. 7 and 8) and pharmacopoeia impurity limits.
 #[rustfmt::skip]
 fn forms(nuclide: &Nuclide) -> &'static [Form] {
     match nuclide.name {
@@ -88,14 +89,14 @@ fn forms(nuclide: &Nuclide) -> &'static [Form] {
 /// The photons that leave a source, in arbitrary units.
 #[derive(Debug, Clone)]
 pub(super) struct Emission {
-    /// Energy in keV and photons.
+    /// Pairs of energy in keV and intensity.
     pub(super) lines: Vec<(f64, f64)>,
-    /// Photons of bremsstrahlung and fission, by energy group.
+    /// Bremsstrahlung and fission photons per energy group.
     pub(super) continuum: Vec<f64>,
 }
 
 impl Emission {
-    /// What each form of a nuclide emits.
+    /// Returns the emission of each form of `nuclide`.
     pub(super) fn of(nuclide: &Nuclide, groups: &Grid) -> Vec<Self> {
         forms(nuclide)
             .iter()
@@ -113,7 +114,7 @@ impl Emission {
                 .iter()
                 .map(move |(kev, photons)| (*kev, photons * activity * escaping(*kev)))
         });
-        // Outside of bulk metal, uranium's electrons are stopped in rock, which radiates far less.
+        // Include U-238 betas only for bulk metal. In ore they stop in rock, which produces far less bremsstrahlung.
         let betas = || nuclides().take(if form.bulk { 2 } else { 1 });
         let continuum = groups.middles_kev().map(|kev| {
             let braked = betas().filter_map(|(nuclide, activity)| Some(activity * bremsstrahlung(nuclide.beta?, kev)));
@@ -127,9 +128,11 @@ impl Emission {
     }
 }
 
-/// Photons of bremsstrahlung per keV and 100 decays. Of a beta's mean energy, a third of the endpoint, the share
-/// 3.5e-4 Z E (in MeV) becomes photons (Cember, Introduction to Health Physics, ch. 5); their number falls like
-/// (1 - k/E)⁴ / k, thick-target bremsstrahlung averaged over a beta spectrum.
+/// Returns bremsstrahlung photons per keV per 100 decays.
+///
+/// The mean beta energy is a third of the endpoint E. A fraction 3.5e-4 Z E (E in MeV) of it is radiated (Cember,
+/// Introduction to Health Physics, ch. 5). The number of photons of energy k is proportional to (1 - k/E)⁴ / k, which
+/// is thick-target bremsstrahlung averaged over a beta spectrum.
 fn bremsstrahlung(beta: Beta, kev: f64) -> f64 {
     let end = beta.endpoint_kev;
     let radiated = 3.5e-4 * beta.stopper * end / 1_000.0 * end / 3.0;

@@ -1,9 +1,9 @@
-//! From fits to a class, names and a weight for nuclear material.
+//! Turns spectral fits into a source class, identified nuclides and a weight for nuclear material.
 //!
-//! The weight follows from the nuclides that are named, and from nothing else. Half of all material out of control is taken
-//! to be hidden, so nothing seen weighs a little against it and never much. Where the best explanation leaves a misfit, all
-//! differences of likelihood are divided by it (quasi-likelihood: Burnham and Anderson, Model Selection and Multimodel
-//! Inference, 2002, ch. 2.5).
+//! The weight depends only on the identified nuclides. Half of all illicit nuclear material is assumed to be
+//! undetectable, so a clean spectrum is only weak evidence against it. If the best fit is overdispersed, all
+//! log-likelihood differences are divided by its misfit (quasi-likelihood: Burnham and Anderson, Model Selection and
+//! Multimodel Inference, 2002, ch. 2.5).
 
 use std::f64::consts::LN_10;
 
@@ -11,91 +11,95 @@ use super::fit::{Fit, Observation, half_deviance};
 use super::nuclides::NuclideClass;
 use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 
-/// Log-likelihood that a further nuclide must win to be named: with hundreds of templates tried, noise seldom does.
+/// The log-likelihood improvement required to identify an additional nuclide. Noise rarely reaches it, even over
+/// hundreds of templates.
 pub const PRICE: f64 = 9.0;
-/// The least that a gamma alarm weighs if nothing harmless explains it, as a natural log: 13 dB.
+/// Minimum natural log-likelihood ratio of a gamma alarm with no benign explanation: 13 decibans.
 pub(super) const UNEXPLAINED: f64 = 1.3 * LN_10;
-/// Evidence from which on there is a gamma alarm.
+/// The log Bayes factor above which a gamma alarm is raised.
 const ALARM: f64 = 4.0;
-/// The sum of the prior odds of all nuclides, where a common one has 1.
+/// The sum of the prior odds of all nuclides, with odds of 1 for a common nuclide.
 const PRIOR_MASS: f64 = 40.0;
-/// How many of the best first nuclides are tried behind every shielding.
+/// Maximum number of top candidates that are refitted with every shielding.
 const LEADERS: usize = 5;
-/// A first nuclide that is so much less likely than the best is not among them; beside it, a share of what the best wins.
+/// A candidate is refined only if it trails the best score by less than this margin plus a fraction of the best score's
+/// lead over the background.
 const BEHIND: f64 = 10.0;
 const BEHIND_SHARE: f64 = 0.15;
-/// A harmless explanation that fits worse is none: the source is unknown.
+/// A benign explanation with a higher misfit is rejected, and the source is classified as unknown.
 const MISFIT_UNKNOWN: f64 = 3.0;
-/// The same if it leaves a peak of this log-likelihood over.
+/// The log-likelihood at which a peak is significant. Such a peak in the residual also rules out a benign explanation.
 const PEAK_UNKNOWN: f64 = 20.0;
 /// Natural log of the odds by which harmless explanations must beat all others.
 const CONVINCING: f64 = 2.5;
-/// What a nuclide must win where no background is known and its peaks alone speak.
+/// The per-nuclide penalty when there is no background and identification relies on peaks alone.
 const PRICE_BY_PEAKS: f64 = 25.0;
-/// Natural log of how much more often a natural nuclide is the source if the goods are known for it.
+/// Log prior bonus for naturally occurring radioactive material (NORM) if such goods are declared.
 const NORM_DECLARED: f64 = 4.0;
-/// The same if they are not.
+/// Log prior bonus for NORM if no such goods are declared.
 const NORM_UNDECLARED: f64 = 1.0;
-/// What uranium is given in a close call: it shows little but a continuum, and to miss it costs more than to name it wrongly.
+/// Log prior bonus for uranium. Its spectrum is mostly continuum, and a miss costs more than a false identification.
 const URANIUM_FAVOUR: f64 = 1.5;
-/// Natural log of how much rarer other special nuclides are than the industrial sources that they resemble.
+/// Log prior penalty for other special nuclear material, which is rarer than the industrial sources that it resembles.
 const TRANSURANIC_RARITY: f64 = 1.0;
-/// How much more often natural radioactivity that the goods do not explain covers nuclear material than harmless cargo.
+/// Likelihood ratio of undeclared natural radioactivity as a mask for nuclear material, against benign cargo.
 const NORM_UNDECLARED_RATIO: f64 = 3.0;
-/// Share of material out of control that no portal sees.
+/// Fraction of illicit nuclear material that a portal cannot detect.
 const HIDDEN: f64 = 0.5;
-/// Of the sources that a spectrum may hint at, about this share is nuclear material out of control.
+/// Approximate fraction of weakly indicated sources that are illicit nuclear material.
 const VISIBLE_ODDS: f64 = 0.35;
-/// The most that a spectrum weighs without an alarm, as a natural log: 3 dB.
+/// Maximum natural log-likelihood ratio without an alarm: 3 decibans.
 const QUIET_MAX: f64 = 0.3 * LN_10;
 
-/// One nuclide of an explanation.
+/// A nuclide identified in a spectrum.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Named {
-    /// Its name.
+    /// The nuclide's name, such as `Cs137`.
     pub nuclide: &'static str,
-    /// Its class.
+    /// The nuclide's class.
     pub class: NuclideClass,
-    /// Counts that it adds, all its templates together.
+    /// The counts attributed to the nuclide, summed over its templates.
     pub counts: f64,
 }
 
-/// What a spectrum is explained by.
+/// The result of analysing a spectrum.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Explanation {
-    /// Its class: special nuclear or industrial if any such nuclide is named, else the class with most counts.
+    /// Special nuclear or industrial if any such nuclide is identified, and otherwise the class of the nuclide with the
+    /// most counts.
     pub class: NuclideClass,
-    /// Nuclides, most counts first.
+    /// The identified nuclides, in descending order of counts.
     pub nuclides: Vec<Named>,
-    /// What was left of the background, as a share of what was expected.
+    /// The fitted background, as a fraction of the expected background.
     pub background_scale: f64,
     /// Natural log of the Bayes factor, any source against background alone.
     pub evidence: f64,
-    /// Weighted deviance for each degree of freedom.
+    /// Weighted deviance per degree of freedom.
     pub misfit: f64,
-    /// Natural log of the likelihood ratio, nuclear material out of control against none.
+    /// Natural log-likelihood ratio of illicit nuclear material against none.
     pub log_ratio: f64,
-    /// Much of the excess is a continuum that the lines of the harmless nuclides do not support. The class is then unknown.
+    /// Whether much of the excess is a continuum that the benign nuclides' lines do not support. If so, the class is
+    /// unknown.
     pub bare_continuum: bool,
 }
 
 impl Explanation {
-    /// The weight for nuclear material, milli-decibans.
+    /// Returns the weight for nuclear material, in milli-decibans.
     pub fn weight(&self) -> i32 {
         milli_decibans(self.log_ratio, -WEIGHT_CAP, WEIGHT_CAP)
     }
 
-    /// Whether it is a gamma alarm.
+    /// Returns whether the spectrum raises a gamma alarm.
     pub fn alarms(&self) -> bool {
         self.class != NuclideClass::Background
     }
 
-    /// Whether the nuclide is named.
+    /// Returns whether `nuclide` was identified.
     pub fn names(&self, nuclide: &str) -> bool {
         self.nuclides.iter().any(|named| named.nuclide == nuclide)
     }
 
-    /// The nuclides in one line, for a person.
+    /// Returns a one-line summary of the nuclides and their counts.
     pub fn summary(&self) -> String {
         let names: Vec<String> = self
             .nuclides
@@ -106,15 +110,16 @@ impl Explanation {
     }
 }
 
-/// Explains an observation. `norm_declared`: the goods are known to radiate. `looks`: among how many observations of the
-/// same pass it was chosen; each costs likelihood.
+/// Identifies the sources in `observation`. Set `norm_declared` if the declared goods are naturally radioactive.
+/// `trials` is the number of observations of the pass from which this one was selected, and corrects for multiple
+/// comparisons.
 pub fn explain(observation: &Observation<'_>, norm_declared: bool, looks: usize) -> Explanation {
     let search = Search::of(observation, norm_declared);
     search.explanation(search.background.log_likelihood, looks)
 }
 
-/// Explains an observation whose background is only the continuum under its own peaks. Natural nuclides may be the
-/// surroundings' then, and are not named; none if there is nothing else.
+/// Identifies sources when the only background estimate is the continuum under the spectrum's own peaks. Natural
+/// nuclides are omitted, since they may come from the surroundings. Returns `None` if nothing else is identified.
 pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation> {
     let natural = observation.mineral(&observation.background());
     let price = PRICE_BY_PEAKS;
@@ -133,12 +138,12 @@ pub(super) fn explain_peaks(observation: &Observation<'_>) -> Option<Explanation
     (wins > price && explanation.alarms() && search.shows_peak()).then_some(explanation)
 }
 
-/// The explanations of one observation that were tried.
+/// The candidate fits for one observation.
 pub(super) struct Search<'o> {
     observation: &'o Observation<'o>,
     norm_declared: bool,
     pub(super) background: Fit,
-    /// Those with one nuclide, or with the natural ones together; the best first.
+    /// Fits of a single nuclide, or of the natural nuclides together, best first.
     firsts: Vec<Fit>,
     best: Fit,
 }
@@ -171,7 +176,7 @@ impl<'o> Search<'o> {
         self.firsts = firsts;
     }
 
-    /// Tries the leaders behind every shielding, then adds further nuclides to the best.
+    /// Refits the top candidates with every shielding, then adds further nuclides to the best one.
     fn refine(&mut self) {
         let observation = self.observation;
         let least = self.score() - BEHIND - BEHIND_SHARE * (self.score() - self.background.log_likelihood);
@@ -191,14 +196,14 @@ impl<'o> Search<'o> {
         }
         self.firsts = firsts;
         self.rank();
-        // A harmless source may have been put there to mask special nuclear material, so that is looked for first.
+        // Try special nuclear material first, because a benign source may have been added to mask it.
         if !self.has(&self.best, NuclideClass::SpecialNuclear) {
             self.best = observation.explain(&self.best, self.price(), |class| class == NuclideClass::SpecialNuclear);
         }
         self.best = observation.explain(&self.best, self.price(), |_| true);
     }
 
-    /// Log of likelihood times prior odds of the best explanation.
+    /// Returns the best fit's log-likelihood plus its log prior odds.
     pub(super) fn score(&self) -> f64 {
         self.score_of(&self.best)
     }
@@ -233,7 +238,7 @@ impl<'o> Search<'o> {
             .any(|(template, _)| self.observation.templates().class(*template) == class)
     }
 
-    /// What the search comes to, against a background alone that has this log-likelihood.
+    /// Builds the final result. `background` is the log-likelihood of the background-only hypothesis.
     pub(super) fn explanation(&self, background: f64, looks: usize) -> Explanation {
         let misfit = self.observation.misfit(&self.best);
         let temper = self.temper();
@@ -269,7 +274,8 @@ impl<'o> Search<'o> {
         }
     }
 
-    /// Whether harmless nuclides explain an alarm: they fit, leave no peak over, and no other source fits nearly as well.
+    /// Returns whether benign nuclides explain the alarm: they fit well, leave no residual peak, and clearly beat all
+    /// other sources.
     fn convinces(&self, nuclides: &[Named]) -> bool {
         let temper = self.temper();
         let fits = temper <= MISFIT_UNKNOWN && self.peak_left() <= PEAK_UNKNOWN * temper;
@@ -278,14 +284,16 @@ impl<'o> Search<'o> {
             let of_kind = all.filter(|fit| class_of(&named(self.observation, fit)).is_harmless() == harmless);
             log_sum(&of_kind.map(|fit| self.score_of(fit) / temper).collect::<Vec<f64>>())
         };
-        // Th-228 without its parent Th-232 is also all that shows of the U-232 in shielded U-233.
+        // Th-228 without its parent Th-232 is also the only visible signature of shielded U-233, from its U-232
+        // impurity.
         let uranium_232 = !self.norm_declared && nuclides.first().is_some_and(|named| named.nuclide == "Th228");
-        // No load of natural goods is so intense; pile-up makes other sources look like one.
+        // Natural goods are never this intense, but pile-up can make other sources resemble them.
         let too_intense = self.observation.outshines && nuclides.iter().any(|named| named.class == NuclideClass::Norm);
         fits && !uranium_232 && !too_intense && odds(true) - odds(false) > CONVINCING
     }
 
-    /// The weight of harmless nuclides. The more they outshine the background, the more they could mask.
+    /// Returns the log-likelihood ratio for benign nuclides. It grows with their fraction of the total counts, since a
+    /// stronger source can mask more.
     fn harmless_ratio(&self, nuclides: &[Named]) -> f64 {
         let counts: f64 = nuclides.iter().map(|named| named.counts).sum();
         let masked = (counts / self.observation.gross().max(1.0)).min(1.0);
@@ -298,7 +306,7 @@ impl<'o> Search<'o> {
         libm::log(cover * (HIDDEN + (1.0 - HIDDEN) * masked * masked))
     }
 
-    /// By how much the best explanation beats all without special nuclear material.
+    /// Returns the score margin of the best fit over all fits without special nuclear material.
     fn special_margin(&self, background: f64) -> f64 {
         let templates = self.observation.templates();
         let mut rest = self.best.sources.clone();
@@ -312,18 +320,18 @@ impl<'o> Search<'o> {
         self.score() - others.map(|fit| self.score_of(fit)).fold(background, f64::max)
     }
 
-    /// The log-likelihood of the highest peak that the best explanation leaves over.
+    /// Returns the log-likelihood of the strongest peak in the best fit's residual.
     fn peak_left(&self) -> f64 {
         highest_peak(self.observation, &self.best.expected)
     }
 
-    /// Whether any peak stands clear of the background.
+    /// Returns whether any peak is significantly above the background.
     fn shows_peak(&self) -> bool {
         highest_peak(self.observation, &self.observation.model.background) > PEAK_UNKNOWN
     }
 }
 
-/// The log-likelihood of the highest excess over expected counts that is as narrow as a peak.
+/// Returns the log-likelihood of the largest excess over `expected` in any window of one peak width.
 fn highest_peak(observation: &Observation<'_>, expected: &[f64]) -> f64 {
     let bins = observation.counts.iter().zip(expected).zip(&observation.worth);
     let weighted: Vec<(f64, f64)> = bins

@@ -1,4 +1,5 @@
-//! What a pass tells an officer. Nuclides and alarms are stated once the vehicle is through, as the first statement stays.
+//! Builds the officer-facing findings of the spectral analysis. Nuclides and gamma alarms are reported only after the
+//! pass ends, because a finding is not revised once reported.
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
@@ -10,15 +11,15 @@ use super::nuclides::NuclideClass;
 use super::slices::{Slice, SpectralBackground};
 use super::spectrometer::Spectrometer;
 
-/// A gain that is off by less than this share is not worth a finding.
+/// Smaller relative gain shifts are not reported.
 const GAIN_NOTED: f64 = 0.005;
 
 impl SpectralInterpreter {
-    /// What casts doubt on the weights, or explains them.
+    /// Returns the alarms and data quality findings so far.
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut note = |code, field: &str, detail: String| findings.push(Finding::new(code, field, detail));
-        // Which end is the quieter one, and whether there is any, is known once the vehicle is through.
+        // A background estimated from the pass is final only once the pass has ended.
         match self.background.as_ref().filter(|_| self.passed) {
             None if self.passed => note(
                 FindingCode::BackgroundMissing,
@@ -93,7 +94,7 @@ impl SpectralInterpreter {
         let detail = format!("natural log of the likelihood ratio {:.0}", best.evidence);
         note(FindingCode::GammaAlarm, "gamma", detail);
         if best.bare_continuum {
-            // To name the fitted nuclides would tell the officer that the source is harmless.
+            // Listing the fitted nuclides would wrongly suggest to the officer that the source is harmless.
             let detail = "the lines of harmless nuclides are too weak for the excess: a beta emitter such as Sr-90, or a shielded source";
             note(FindingCode::SourceUnknown, "gamma", detail.to_owned());
             return note(
@@ -132,7 +133,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// Gain and shadow.
+    /// Reports gain drift and background suppression.
     fn note_conditions(&self, best: &Tracked, note: &mut impl FnMut(FindingCode, &str, String)) {
         if (best.gain - 1.0).abs() > GAIN_NOTED {
             let detail = format!(

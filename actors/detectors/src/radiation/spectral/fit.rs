@@ -1,8 +1,9 @@
-//! The likelihood of a spectrum as background plus templates.
+//! Fits a spectrum as background plus nuclide templates, and computes its marginal likelihood.
 //!
-//! Counts are Poisson; bins count for less where the templates or the background are known less well than the counts.
-//! Amounts and nuisance parameters are found by Fisher scoring and integrated out by Laplace's approximation (Kass and
-//! Raftery, Bayes Factors, JASA 90 (1995) 773), so that fits with different numbers of nuclides can be compared.
+//! Counts are Poisson. A bin is down-weighted where the templates or background are more uncertain than the counts.
+//! Source amounts and nuisance parameters are estimated by Fisher scoring and integrated out with the Laplace
+//! approximation (Kass and Raftery, Bayes Factors, JASA 90 (1995) 773), so that fits with different numbers of nuclides
+//! are comparable.
 
 use std::ops::Range;
 
@@ -14,59 +15,61 @@ use super::pile_up;
 use super::templates::Templates;
 use crate::linear_algebra::{Cholesky, dot, weighted_dot};
 
-/// Relative uncertainty of a bin of a measured background, beyond counting and the nuisance parameters.
+/// Relative per-bin uncertainty of a measured background, in addition to counting error and the nuisance parameters.
 const SYSTEMATIC_BACKGROUND: f64 = 0.02;
-/// The same for a bin of a template.
+/// Relative per-bin uncertainty of a template.
 const SYSTEMATIC_TEMPLATE: f64 = 0.08;
-/// Share of the step to a neighbouring bin that a bin is uncertain by: peaks have tails, and calibrations bend.
+/// Per-bin uncertainty as a fraction of the largest difference to an adjacent bin. Covers peak tails and calibration
+/// non-linearity.
 const SYSTEMATIC_STEP: f64 = 0.1;
-/// Log-likelihood of a source from which on the errors of its template outweigh noise.
+/// The source log-likelihood above which template errors outweigh noise.
 const STRONG: f64 = 1_000.0;
-/// Weather lifts a background by about this share, and nothing else does.
+/// Prior standard deviation of a relative rise in the background, which only weather can cause.
 const RISE_DEVIATION: f64 = 0.025;
-/// Steps of a fit; half a dozen are enough for the right nuclide.
+/// The correct nuclide converges in about six iterations.
 const STEPS_MAX: usize = 16;
-/// How often a step that makes things worse is shortened.
+/// Maximum number of times that the line search shortens a step.
 const RETREATS: usize = 3;
-/// A step that promises less log-likelihood ends the fit.
+/// The fit stops when a step's predicted or actual log-likelihood improvement is below this.
 const CONVERGED: f64 = 0.05;
-/// No parameter moves further in one step, in standard deviations of its prior; no amount by more than a fifth of that.
+/// Maximum change of a parameter per step, in prior standard deviations. Source amounts are limited to a fifth of this.
 const STEP_MAX: f64 = 3.0;
 
-/// A spectrum to be explained.
+/// A measured spectrum with its expected background, ready for fitting.
 #[derive(Debug, Clone)]
 pub struct Observation<'t> {
     pub(super) model: Model<'t>,
     /// Bins that are calibrated in every spectrum.
     pub(super) bins: Range<usize>,
     pub(super) counts: Vec<f64>,
-    /// How much of its Poisson log-likelihood each bin contributes; nothing outside of `bins`.
+    /// Weight of each bin's Poisson log-likelihood. Zero outside `bins`.
     pub(super) worth: Vec<f64>,
-    /// Factor on the price of a nuclide. The stronger a source, the more likelihood the errors of its template are worth.
+    /// Multiplier for the per-nuclide penalty. It grows with source strength, because template errors then affect the
+    /// likelihood more.
     pub(super) doubt: f64,
-    /// The source is hundreds of times the background.
+    /// Whether the source is hundreds of times stronger than the background.
     pub(super) outshines: bool,
-    /// Counts of photons that came too close together to be told apart.
+    /// Estimated counts per bin from photons that arrived too close together to be resolved.
     pile_up: Vec<f64>,
 }
 
-/// One explanation of a spectrum.
+/// A fitted combination of background and source templates.
 #[derive(Debug, Clone)]
 pub struct Fit {
     /// Multiplier of the expected background.
     pub scale: f64,
-    /// Templates, by index, with their counts over the whole grid.
+    /// Each template's index and its total counts over the whole grid.
     pub sources: Vec<(usize, f64)>,
-    /// Natural log of the marginal likelihood, up to a constant of the observation.
+    /// Natural log of the marginal likelihood, up to a constant that depends only on the observation.
     pub log_likelihood: f64,
     pub(super) parameters: Vec<f64>,
-    /// Counts of each source with the smooth corrections, which `sources` states without.
+    /// Counts of each source after the smooth shape corrections. `sources` holds the uncorrected counts.
     pub(super) seen: Vec<f64>,
-    /// Counts that it expects, by bin.
+    /// Predicted counts per bin.
     pub(super) expected: Vec<f64>,
 }
 
-/// Parameters with what they predict, and the log of likelihood times prior.
+/// A point in parameter space, with its predicted spectrum and unnormalised log posterior.
 struct Point {
     parameters: Vec<f64>,
     prediction: Prediction,
@@ -74,8 +77,8 @@ struct Point {
 }
 
 impl<'t> Observation<'t> {
-    /// `expected` are the counts of the background alone in the same live time, with the variance of each bin that comes
-    /// from counting it.
+    /// Prepares `counts` for fitting. `expected` is the background scaled to the same live time, and `variance` is its
+    /// per-bin counting variance.
     pub fn new(
         templates: &'t Templates,
         bins: Range<usize>,
@@ -126,7 +129,8 @@ impl<'t> Observation<'t> {
         }
     }
 
-    /// The same counts with another calibration, and the background as it shows with it. Likelihoods stay comparable.
+    /// Returns a copy with a different calibration and the matching `background`. Its likelihoods are comparable with
+    /// the original's.
     pub(super) fn calibrated(&self, calibration: Calibration, background: &[f64]) -> Self {
         let background = background
             .iter()
@@ -144,22 +148,22 @@ impl<'t> Observation<'t> {
         }
     }
 
-    /// The library that it is explained with.
+    /// Returns the template library used for fitting.
     pub fn templates(&self) -> &'t Templates {
         self.model.templates
     }
 
-    /// All counts in bins that are used.
+    /// Returns the total counts in the calibrated bins.
     pub fn gross(&self) -> f64 {
         self.counts[self.bins.clone()].iter().sum()
     }
 
-    /// The width of a peak in bins.
+    /// Returns the width of a peak, in bins.
     pub(super) fn peak_bins(&self) -> usize {
         self.model.calibration.peak_bins(&self.templates().grid)
     }
 
-    /// The background alone.
+    /// Fits the background with no sources.
     pub fn background(&self) -> Fit {
         let expected: f64 = self.model.background[self.bins.clone()].iter().sum();
         self.fit((self.gross() / expected).min(1.0), Vec::new())
@@ -170,7 +174,7 @@ impl<'t> Observation<'t> {
         self.optimised(vec![(scale.max(SCALE_MIN) - 1.0) / SCALE_DEVIATION], sources)
     }
 
-    /// The same, starting from the nuisance parameters of another fit.
+    /// Like `fit`, but starts from the nuisance parameters of `from`.
     pub(super) fn refit(&self, from: &Fit, sources: Vec<(usize, f64)>) -> Fit {
         self.optimised(from.parameters.iter().copied().take(AMOUNTS).collect(), sources)
     }
@@ -217,7 +221,7 @@ impl<'t> Observation<'t> {
         }
     }
 
-    /// The first point along a step that is better, if there is one.
+    /// Backtracks along `step` and returns the first point that improves the posterior, if any.
     fn stepped(&self, shapes: &[Source], from: &Point, step: &[f64]) -> Option<Point> {
         let size = |(parameter, step): (usize, &f64)| step.abs() * if parameter < AMOUNTS { 1.0 } else { 5.0 };
         let longest = step.iter().enumerate().map(size).fold(STEP_MAX, f64::max);
@@ -230,7 +234,7 @@ impl<'t> Observation<'t> {
                 .map(|(from, step)| from + length * step);
             let mut parameters: Vec<f64> = moved.collect();
             parameters[SCALE] = parameters[SCALE].max((SCALE_MIN - 1.0) / SCALE_DEVIATION);
-            // The prior of the scale bends at 1, and a step from below must not leap over that.
+            // The scale's prior narrows above 1, so a step from below must stop at that boundary.
             if from.parameters[SCALE] < 0.0 {
                 parameters[SCALE] = parameters[SCALE].min(0.0);
             }
@@ -252,26 +256,27 @@ impl<'t> Observation<'t> {
         }
     }
 
-    /// Weighted Poisson log-likelihood of expected counts, up to a constant.
+    /// Returns the weighted Poisson log-likelihood of `expected`, up to a constant.
     pub(super) fn log_likelihood(&self, expected: &[f64]) -> f64 {
         let bins = self.counts.iter().zip(&self.worth).zip(expected);
         bins.map(|((counts, worth), expected)| -worth * half_deviance(*counts, *expected))
             .sum()
     }
 
-    /// The same for a shape that is scaled to the counts.
+    /// Returns the log-likelihood of `shape` after scaling it to the observed counts.
     pub(super) fn likelihood_of_shape(&self, shape: &[f64]) -> f64 {
         let scale = dot(&self.worth, &self.counts) / dot(&self.worth, shape).max(f64::MIN_POSITIVE);
         let expected: Vec<f64> = shape.iter().map(|counts| (scale * counts).max(1e-3)).collect();
         self.log_likelihood(&expected)
     }
 
-    /// The gradient of the log posterior, and the lower triangle of its information matrix.
+    /// Returns the gradient of the log posterior and the lower triangle of its information matrix.
     fn derivatives(&self, point: &Point) -> (Vec<f64>, Vec<Vec<f64>>) {
         let expected = &point.prediction.counts;
         let bins = || self.counts.iter().zip(expected);
         let residuals: Vec<f64> = bins().map(|(counts, expected)| counts / expected - 1.0).collect();
-        // Between expected and observed information: far below the counts, the expected one overshoots.
+        // Blend the expected and observed information. The former alone overshoots when the prediction is far below the
+        // counts.
         let weights = bins().zip(&self.worth);
         let weights = weights.map(|((counts, expected), worth)| worth * (0.75 + 0.25 * counts / expected) / expected);
         let weights: Vec<f64> = weights.collect();
@@ -305,7 +310,7 @@ impl<'t> Observation<'t> {
         (gradient, information)
     }
 
-    /// The nuclides of a fit.
+    /// Returns the distinct nuclide names in `fit`.
     pub fn nuclides(&self, fit: &Fit) -> Vec<&'static str> {
         let mut names: Vec<&'static str> = Vec::new();
         for nuclide in fit
@@ -320,7 +325,7 @@ impl<'t> Observation<'t> {
         names
     }
 
-    /// Weighted deviance of a fit for each degree of freedom; about 1 if it explains the counts.
+    /// Returns the weighted deviance per degree of freedom, which is about 1 for a good fit.
     pub fn misfit(&self, fit: &Fit) -> f64 {
         let free = self.bins.len().saturating_sub(1 + fit.sources.len()).max(1);
         -2.0 * self.log_likelihood(&fit.expected) / free as f64
@@ -330,7 +335,7 @@ impl<'t> Observation<'t> {
 /// The inverse covariance of the priors, which is tridiagonal: the knots of a smooth factor are an autoregressive process.
 struct Precision {
     diagonal: Vec<f64>,
-    /// Between each parameter and the one before it.
+    /// Entry `i` couples parameters `i` and `i - 1`.
     beside: Vec<f64>,
 }
 
@@ -369,7 +374,7 @@ impl Precision {
     }
 }
 
-/// Log of the determinant of the priors' precision, without the scale's, which every fit shares.
+/// Returns the log determinant of the prior precision. Omits the background scale's term, which all fits share.
 fn prior_log_determinant(parameters: &[f64]) -> f64 {
     let factors = SMOOTH.into_iter().filter(|first| *first < parameters.len());
     let innovations = factors.map(|first| 1.0 - model::knot_correlation(first) * model::knot_correlation(first));
@@ -378,7 +383,8 @@ fn prior_log_determinant(parameters: &[f64]) -> f64 {
         .sum()
 }
 
-/// How much less likely counts are with this expectation than with the best one, as a natural log.
+/// Returns half the Poisson deviance: the natural log-likelihood that `expected` loses relative to a perfect
+/// prediction.
 pub(super) fn half_deviance(counts: f64, expected: f64) -> f64 {
     let log = if counts > 0.0 {
         counts * libm::log(counts / expected)
@@ -388,13 +394,14 @@ pub(super) fn half_deviance(counts: f64, expected: f64) -> f64 {
     log - (counts - expected)
 }
 
-/// What counts are worth beside a background that is itself known from counting, with this variance: the deviance of the negative
-/// binomial distribution, which such counts follow, as a share of that of Poisson's, which the fit takes. A background of a moment
-/// makes little of any excess, however long the pass lasts.
+/// Returns a bin's weight, given that the background estimate has counting variance `variance`.
+///
+/// Such counts are negative binomial, but the fit assumes Poisson, so the weight is the ratio of the two deviances. A
+/// very short background measurement therefore limits the significance of any excess, however long the pass is.
 fn known(counts: f64, expected: f64, variance: f64) -> f64 {
-    /// Nearer than this the quotient is its limit, and both parts are nothing but rounding.
+    /// Below this relative difference, rounding error dominates both deviances, so the limit of the ratio is used.
     const NEAR: f64 = 1e-3;
-    /// Fits need some worth of every bin.
+    /// The fit needs a positive weight in every bin.
     const LEAST: f64 = 1e-6;
     let shape = expected * expected / variance.max(f64::MIN_POSITIVE);
     let off = counts - expected;

@@ -1,7 +1,8 @@
-//! Gain tracking. Photomultipliers drift with temperature, by some percent in a day.
+//! Gain tracking. Photomultiplier gain drifts with temperature by a few percent over a day.
 //!
-//! The potassium line of the background says how far the stated calibration was off when the background was measured. The
-//! pass may have drifted from there: background and templates are shifted against its counts, which stay as they are.
+//! The K-40 line in the background gives the calibration error at the time of the background measurement. To correct
+//! for further drift, the background and templates are shifted to match the pass. The counts of the pass are never
+//! resampled for this.
 
 use super::background::SpectralBackground;
 use super::explain::{Explanation, Search};
@@ -14,22 +15,22 @@ use super::slices::Slice;
 
 const POTASSIUM_KEV: f64 = 1_460.82;
 const LANTHANUM_KEV: f64 = 1_435.8;
-/// No lanthanum bromide shows a narrower line there, keV.
+/// Minimum width of that line in a lanthanum bromide detector.
 const LANTHANUM_FWHM_KEV: f64 = 25.0;
-/// The gain is looked for within this share of the stated one.
+/// Maximum relative deviation from the nominal gain that is searched.
 const RANGE: f64 = 0.07;
 /// Standard deviation of a gain that has drifted.
 const DRIFT_DEVIATION: f64 = 0.03;
-/// Share of the passes whose gain has drifted by more than a fit follows.
+/// Prior probability that the gain has drifted by more than the fit itself can correct.
 const DRIFTED: f64 = 0.1;
-/// With this many times its counts, a background no longer tells the gain.
+/// Above this ratio of total to background counts, the background's lines no longer indicate the gain.
 const OUTSHONE: f64 = 3.0;
-/// Standard deviations by which the potassium line must stand out.
+/// Minimum significance of the potassium line.
 const SIGNIFICANT: f64 = 6.0;
-/// Widths at half maximum that the line is looked for with, keV.
+/// Candidate full widths at half maximum (FWHM) for the potassium line.
 const WIDTHS_KEV: [f64; 12] = [2.5, 3.5, 5.0, 7.0, 10.0, 14.0, 20.0, 28.0, 40.0, 56.0, 75.0, 100.0];
 
-/// The potassium line as a background shows it.
+/// The position and width of the K-40 line in a background spectrum.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Potassium {
     kev: f64,
@@ -37,7 +38,7 @@ pub(super) struct Potassium {
 }
 
 impl Potassium {
-    /// Finds it by top-hat filters of several widths; none if it does not stand out.
+    /// Locates the line with top-hat filters of several widths. Returns `None` if it is not significant.
     pub(super) fn of(background: &SpectralBackground) -> Option<Self> {
         let (grid, slice) = background.fine();
         let before = cumulative(&slice.counts);
@@ -64,21 +65,21 @@ impl Potassium {
         };
         let lines: Vec<(f64, Self)> = WIDTHS_KEV.into_iter().filter_map(best_of_width).collect();
         let highest = lines.iter().map(|(significance, _)| *significance).fold(0.0, f64::max);
-        // Over a low continuum any wider filter does as well, so the narrowest that comes near tells the width.
+        // Over a low continuum, wider filters score just as well, so take the narrowest one that is close to the best.
         let (_, line) = lines
             .into_iter()
             .find(|(significance, _)| *significance > 0.8 * highest)?;
         (highest > SIGNIFICANT).then_some(line)
     }
 
-    /// The resolution that it shows, as the width at half maximum at 662 keV.
+    /// Returns the implied detector resolution, as the FWHM at 662 keV.
     pub(super) fn fwhm_662_kev(&self) -> f64 {
         self.fwhm_kev * libm::sqrt(661.66 / POTASSIUM_KEV)
     }
 
-    /// The gain that it shows; 1 unless the line is off by more than its own shape and neighbours can account for.
+    /// Returns the implied gain, or 1 if the line's width and neighbouring lines can explain its offset.
     pub(super) fn gain(&self, declared: Option<&Detector>) -> f64 {
-        // Lanthanum bromide shows a line of its own just below, which it does not resolve from that of potassium.
+        // Lanthanum bromide has an intrinsic line just below the potassium line, and cannot resolve the two.
         let lanthanum = declared.map_or(self.fwhm_kev > LANTHANUM_FWHM_KEV, |detector| {
             detector.name == Detector::LABR3.name
         });
@@ -98,18 +99,19 @@ impl Potassium {
 #[derive(Debug, Clone)]
 pub(super) struct Tracked {
     pub(super) explanation: Explanation,
-    /// Energy at which a line shows, over its true energy.
+    /// Ratio of a line's apparent energy to its true energy.
     pub(super) gain: f64,
 }
 
-/// One gain that a pass may have had.
+/// A candidate gain for the pass.
 struct Hypothesis<'t> {
     observation: Observation<'t>,
-    /// Natural log of its prior odds against no drift.
+    /// Natural log of the prior odds of this gain, against no drift.
     log_prior: f64,
 }
 
-/// Explains a slice at the gain that suits it best. `calibration` is that of the background; `observation` is the slice's.
+/// Identifies the sources in `slice` at the best-fitting gain. `calibration` belongs to the background, and
+/// `observation` is built from `slice`.
 pub(super) fn explain(
     observation: &Observation<'_>,
     (background, slice): (&SpectralBackground, &Slice),
@@ -146,7 +148,8 @@ pub(super) fn explain(
             .map_or(0.0, |(_, drift)| drift)
     };
 
-    // The background's own lines tell the drift if a source is weak, and the source's if it is strong.
+    // Estimate the drift from the background's lines if the source is weak, and from the source's lines if it is
+    // strong.
     let steady = at(0.0);
     let residuals = Residuals::of(&steady.observation, &steady.observation.background());
     let outshone = observation.gross() > OUTSHONE * observation.model.background.iter().sum::<f64>();
@@ -160,7 +163,7 @@ pub(super) fn explain(
     } else {
         0.0
     };
-    // A fit follows one step by itself.
+    // The fit itself can correct a drift of one step.
     let mut drifts = vec![
         by_background,
         if by_source.abs() > 1.5 * step { by_source } else { 0.0 },
@@ -183,7 +186,8 @@ pub(super) fn explain(
     };
     let (quiet, without_source) = best_by(&|search| search.background.log_likelihood);
     let (loud, with_source) = best_by(&|search| search.score());
-    // Drift is the commoner cause of a shifted spectrum, so the background alone pays only half of its price.
+    // Drift is the more common cause of a shifted spectrum, so the background-only hypothesis gets only half the drift
+    // penalty.
     let background = without_source.background.log_likelihood + 0.5 * quiet.log_prior - loud.log_prior;
     let explanation = with_source.explanation(background, looks);
     let chosen = if explanation.alarms() { loud } else { quiet };

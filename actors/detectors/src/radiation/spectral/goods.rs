@@ -1,4 +1,4 @@
-//! Goods that are known to radiate by themselves.
+//! Goods that are known to be naturally radioactive.
 
 use portcullis_domain::manifest::Manifest;
 
@@ -28,7 +28,7 @@ const KNOWN: &[(&str, &str)] = &[
     ("8311", "thorium in welding rods"),
 ];
 
-/// Why the declared goods may radiate by themselves, with the heading; none if nothing is known of them.
+/// Returns the HS heading and a description of the first naturally radioactive item in `manifest`, if any.
 pub fn radiating(manifest: &Manifest) -> Option<(&'static str, &'static str)> {
     manifest.goods.iter().find_map(|item| {
         KNOWN

@@ -1,15 +1,16 @@
-//! The common energy grid, and spectra of any calibration brought onto it.
+//! The common energy grid, and rebinning of spectra onto it.
 
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::rebinning::Rebinning;
 
-/// Lower end of the grid, keV. Portals cut off somewhere below, and what is below seldom leaves a container.
+/// Lower limit of the grid, in keV. Portal thresholds are below this, and lower-energy photons rarely escape a
+/// container.
 pub const ENERGY_MIN_KEV: f64 = 45.0;
-/// Upper end, keV: above the 2614 keV line with its resolution.
+/// Upper limit of the grid, in keV. Covers the full width of the 2614 keV line.
 pub const ENERGY_MAX_KEV: f64 = 2_900.0;
 
-/// Bins whose edges are evenly spaced in the square root of the energy, as the resolution of a scintillator is.
+/// Energy bins that are evenly spaced in the square root of energy, to match the resolution of a scintillator.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Grid {
     edges_kev: Vec<f64>,
@@ -20,7 +21,7 @@ pub struct Grid {
 /// Counts on a grid.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Binned {
-    /// Counts by bin; shared channels make them fractional.
+    /// Counts per bin. They can be fractional because a channel may be split between bins.
     pub counts: Vec<f64>,
     /// First bin that lies wholly within the calibrated range.
     pub first: usize,
@@ -29,7 +30,7 @@ pub struct Binned {
 }
 
 impl Grid {
-    /// A grid of so many bins, at least one.
+    /// Creates a grid with `bins` bins (at least one).
     pub fn new(bins: usize) -> Self {
         let bins = bins.max(1);
         let root_min = libm::sqrt(ENERGY_MIN_KEV);
@@ -45,17 +46,17 @@ impl Grid {
         }
     }
 
-    /// How many bins.
+    /// Returns the number of bins.
     pub fn bins(&self) -> usize {
         self.edges_kev.len() - 1
     }
 
-    /// Edges in keV, ascending; one more than bins.
+    /// Returns the `bins() + 1` bin edges in keV, in ascending order.
     pub fn edges_kev(&self) -> &[f64] {
         &self.edges_kev
     }
 
-    /// The bin of an energy.
+    /// Returns the bin that contains `kev`, or `None` if it is outside the grid.
     pub fn bin_of(&self, kev: f64) -> Option<usize> {
         if !(ENERGY_MIN_KEV..ENERGY_MAX_KEV).contains(&kev) {
             return None;
@@ -64,24 +65,24 @@ impl Grid {
         Some(bin.min(self.bins() - 1))
     }
 
-    /// Where an energy lies, in bins from the lower end; not limited to the grid.
+    /// Returns the fractional bin index of `kev`, which may lie outside the grid.
     pub(super) fn position(&self, kev: f64) -> f64 {
         (libm::sqrt(kev.max(0.0)) - self.root_min) / self.step
     }
 
-    /// Width of a bin at an energy, keV.
+    /// Returns the bin width at energy `kev`.
     pub(super) fn width_kev(&self, kev: f64) -> f64 {
         2.0 * libm::sqrt(kev.max(0.0)) * self.step
     }
 
-    /// The middle of each bin, keV.
+    /// Returns the centre energy of each bin.
     pub(super) fn middles_kev(&self) -> impl Iterator<Item = f64> + '_ {
         let pairs = self.edges_kev.iter().zip(self.edges_kev.iter().skip(1));
         pairs.map(|(low, high)| 0.5 * (low + high))
     }
 
-    /// Counts by bin of the grid `from` on this grid, with every energy multiplied by `gain`. Beyond its ends the spectrum
-    /// goes on as it ends.
+    /// Resamples `counts` from the grid `from` onto this grid, multiplying all energies by `gain`. Extrapolates by
+    /// repeating the first and last bins.
     pub(super) fn resampled(&self, from: &Self, counts: &[f64], gain: f64) -> Vec<f64> {
         let before = cumulative(counts);
         let below = |kev: &f64| {
@@ -95,11 +96,11 @@ impl Grid {
         pairs.map(|(low, high)| (high - low).max(0.0)).collect()
     }
 
-    /// Brings counts by channel onto the grid. A channel's counts are spread evenly between its edges.
+    /// Rebins per-channel counts onto the grid, assuming a uniform distribution within each channel.
     ///
     /// # Errors
-    /// A finding that names the field: wrong lengths, edges that are not finite or not ascending, counts that are
-    /// negative or not finite, or no common range.
+    /// Fails if the lengths do not match, the edges are not finite and ascending, a count is negative or not finite, or
+    /// the energy ranges do not overlap. The finding names the field.
     pub fn rebin<C: Copy + Into<f64>>(&self, edges_kev: &[f64], counts: &[C]) -> Result<Binned, Finding> {
         if counts.is_empty() || edges_kev.len() != counts.len() + 1 {
             let detail = format!("{} edges for {} channels", edges_kev.len(), counts.len());
@@ -109,7 +110,7 @@ impl Grid {
     }
 }
 
-/// The counts before each bin, and last of all their sum.
+/// Returns the prefix sums of `counts`, starting with 0 and ending with the total.
 pub(super) fn cumulative(counts: &[f64]) -> Vec<f64> {
     let sums = counts.iter().scan(0.0, |sum, counts| {
         *sum += counts;
@@ -118,10 +119,10 @@ pub(super) fn cumulative(counts: &[f64]) -> Vec<f64> {
     std::iter::once(0.0).chain(sums).collect()
 }
 
-/// Edges of `channels` channels, keV: the polynomial in the channel number with these coefficients.
+/// Returns the `channels + 1` channel edges in keV, by evaluating the calibration polynomial at each channel index.
 ///
 /// # Errors
-/// A finding if there are no coefficients or one of them is not finite.
+/// Fails if there are fewer than two coefficients, or one is not finite.
 pub fn channel_edges(calibration_kev: &[f64], channels: usize) -> Result<Vec<f64>, Finding> {
     if calibration_kev.len() < 2 || calibration_kev.iter().any(|term| !term.is_finite()) {
         let detail = "no usable energy calibration; the spectrum was ignored";

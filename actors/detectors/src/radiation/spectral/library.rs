@@ -1,13 +1,14 @@
-//! The nuclide library: gamma and X-ray lines of the nuclides that are looked for.
+//! The nuclide library: gamma and X-ray lines of every nuclide that can be identified.
 //!
-//! Energies in keV, intensities in photons per 100 decays of the named nuclide, as evaluated in ENSDF and shown by NuDat 3
-//! (Brookhaven) and the DDEP tables (LNHB), rounded. Chains are in equilibrium and their daughters' lines are scaled by
-//! branching; close X-ray lines are merged. Faint lines are listed where they are all that shielding lets through.
+//! Energies are in keV, and intensities in photons per 100 decays of the named nuclide. Values are rounded from the
+//! ENSDF evaluations, via NuDat 3 (Brookhaven) and the DDEP tables (LNHB). Decay chains are assumed to be in
+//! equilibrium, with daughter lines scaled by branching ratio. Close X-ray lines are merged. Weak lines are included if
+//! they are the only ones that penetrate shielding.
 
 use super::nuclides::NuclideClass::{Industrial, Medical, Norm, SpecialNuclear};
 use super::nuclides::{Beta, Nuclide, NuclideClass};
 
-/// Energies in keV with photons per 100 decays.
+/// Pairs of energy in keV and photons per 100 decays.
 pub(super) type Lines = &'static [(f64, f64)];
 
 const fn nuclide(name: &'static str, class: NuclideClass, lines: Lines) -> Nuclide {
@@ -26,7 +27,8 @@ impl Nuclide {
     }
 }
 
-/// The nuclides that portals meet most, and those they are there to find. Any other needs more evidence to be named.
+/// The nuclides most often seen at portals, plus the main threat nuclides. All others need more evidence to be
+/// identified.
 #[rustfmt::skip]
 pub(super) const COMMON: &[&str] = &[
     "K40", "Ra226", "Th232", "Th228", "Tc99m", "F18", "I131", "I123", "Tl201", "Ga67", "In111", "Lu177", "Xe133",
@@ -34,7 +36,7 @@ pub(super) const COMMON: &[&str] = &[
     "Zn65", "Y88", "Co58", "U235", "U238", "Pu239", "Np237",
 ];
 
-/// The thorium series from Th-228 on, which aged U-232 has in common.
+/// The thorium series from Th-228 onwards, which is also present in aged U-232.
 #[rustfmt::skip]
 pub(super) const TH228: Lines = &[
     (74.8, 10.3), (77.1, 17.1), (84.37, 1.2), (87.3, 5.8), (238.63, 43.6), (240.99, 4.1), (277.37, 2.4), (300.09, 3.3),
@@ -42,7 +44,7 @@ pub(super) const TH228: Lines = &[
     (2614.51, 35.9),
 ];
 
-/// Am-241. The faint hard lines are what is left of it behind steel.
+/// Am-241. Only its weak high-energy lines penetrate steel.
 #[rustfmt::skip]
 pub(super) const AM241: Lines = &[
     (59.54, 35.9), (98.97, 0.0203), (102.98, 0.0195), (123.05, 0.001), (125.3, 0.0041), (146.55, 0.00046),
@@ -67,8 +69,8 @@ pub(super) const U238: Lines = &[
 
 /// Every nuclide with templates.
 ///
-/// Ac-225, Bi-213, Ca-47, Ge-68, Mo-99, Np-237, Ra-223, Sr-90 and Zr-95 come with their daughters, U-233 with what ten years
-/// grow of them, and Cf-252 with the Cf-249 and Cf-251 of an aged source.
+/// Ac-225, Bi-213, Ca-47, Ge-68, Mo-99, Np-237, Ra-223, Sr-90 and Zr-95 include their daughters. U-233 includes ten
+/// years of daughter ingrowth, and Cf-252 includes the Cf-249 and Cf-251 of an aged source.
 #[rustfmt::skip]
 pub const LIBRARY: &[Nuclide] = &[
     nuclide("K40", Norm, &[(1460.82, 10.66)]),
