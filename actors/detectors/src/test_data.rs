@@ -1,8 +1,8 @@
-//! Public input files for tests, found beside the checkout. A test that needs an absent one skips and says so.
+//! Loads public test data from outside the repository. Tests skip with a message if the data is missing.
 
 use std::path::PathBuf;
 
-/// The bytes of a file of the test data, or nothing, with a message, if it is not there.
+/// Reads a test data file. Reports a skip and returns `None` if it is missing.
 pub(crate) fn load(path: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| std::fs::read(root.join(path)).ok());
@@ -12,7 +12,7 @@ pub(crate) fn load(path: &str) -> Option<Vec<u8>> {
     bytes
 }
 
-/// The paths of all files in a folder of the test data, sorted; empty, with a message, if it is not there.
+/// Returns the sorted paths in a test data directory. Reports a skip and returns an empty list if it is missing.
 pub(crate) fn list(folder: &str) -> Vec<String> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let entries = root.and_then(|root| std::fs::read_dir(root.join(folder)).ok());

@@ -1,4 +1,4 @@
-//! What a source knows as a pass goes on: interpretations, sample by sample, as the steps and findings of evidence.
+//! Accumulates a source's per-sample interpretations during a pass into the steps and findings of its evidence.
 
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Noted, STEPS_MAX, Step, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -9,7 +9,7 @@ use crate::Interpretation;
 /// The field of a finding about a whole image file.
 const IMAGE_FILE: &str = "file";
 
-/// Knowledge as it grows, within what one piece of evidence may have.
+/// The history of a source's interpretations, bounded by the size limits of one evidence record.
 #[derive(Debug, Clone)]
 pub struct Trajectory {
     steps: Vec<Step>,
@@ -20,14 +20,14 @@ pub struct Trajectory {
 }
 
 impl Default for Trajectory {
-    /// As much as evidence may have at most.
+    /// Uses the largest limits that an evidence record allows.
     fn default() -> Self {
         Self::new(STEPS_MAX, usize::MAX)
     }
 }
 
 impl Trajectory {
-    /// Nothing yet. At most so many steps, and so many bytes of findings.
+    /// Creates an empty trajectory limited to `steps_max` steps and `finding_bytes` bytes of findings.
     pub fn new(steps_max: usize, finding_bytes: usize) -> Self {
         Self {
             steps: Vec::new(),
@@ -38,14 +38,15 @@ impl Trajectory {
         }
     }
 
-    /// Returns the finding for an image file that could have failed to show a threat. Once it is noted, all further steps are
-    /// shielded, and keep only the weights that point to a threat.
+    /// Returns the finding for an image file that could have failed to show a threat. Once it is recorded, all later
+    /// steps are shielded and keep only positive weights.
     pub fn unusable_image(detail: String) -> Finding {
         Finding::new(FindingCode::ImageUnusable, IMAGE_FILE, detail)
     }
 
-    /// Notes a finding, known from a sample on. One of the same code and field is noted once. At the limits, a finding that can
-    /// decide a case displaces the latest remarks on data quality; any other is dropped.
+    /// Records a finding first observed at `sample`, deduplicated by code and field. At the size limits, a finding that
+    /// can decide a case evicts the latest less important ones, such as data quality notes. Any other finding is
+    /// dropped.
     pub fn note(&mut self, sample: SampleNo, finding: Finding) {
         self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
         let known = |noted: &Noted| noted.finding.code == finding.code && noted.finding.field == finding.field;
@@ -68,8 +69,8 @@ impl Trajectory {
         self.findings.push(Noted { sample, finding });
     }
 
-    /// Takes in what everything up to a sample means. `at_best` is the ability that is claimed at most, for a view that is in
-    /// doubt for other reasons.
+    /// Records the interpretation of all data up to `sample`. `best_ability` caps the reported data quality, for
+    /// callers with other reasons to doubt the data.
     pub fn learn(&mut self, sample: SampleNo, known: Interpretation, at_best: Ability) {
         for finding in known.findings {
             self.note(sample, finding);
@@ -92,29 +93,29 @@ impl Trajectory {
                     ..step
                 }
             }
-            // The trajectory has a limit; from there on only its end moves.
+            // At the step limit, overwrite the last step.
             Some(last) if full => *last = step,
             _ => self.steps.push(step),
         }
     }
 
-    /// What is known by now; none before anything was seen.
+    /// Returns the latest step, if any.
     pub fn latest(&self) -> Option<&Step> {
         self.steps.last()
     }
 
-    /// Steps with strictly ascending samples.
+    /// Returns the steps in strictly ascending sample order.
     pub fn steps(&self) -> &[Step] {
         &self.steps
     }
 
-    /// Findings in the order in which they were noted.
+    /// Returns the findings in the order they were recorded.
     pub fn findings(&self) -> &[Noted] {
         &self.findings
     }
 }
 
-/// Sample, code and two lengths besides the texts.
+/// Returns a finding's encoded size: its two strings plus the sample number, code and two length prefixes.
 fn bytes_of(finding: &Finding) -> usize {
     finding.field.len() + finding.detail.len() + 13
 }

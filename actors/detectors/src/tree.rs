@@ -1,39 +1,39 @@
-//! Decision trees with a value at every node, so that each split's share of the result is an integer; what every learned model is
-//! made of, with their canonical bytes.
+//! The decision trees used by all trained models, and their canonical encoding. Every node has a value, so each split's
+//! contribution to the result is an exact integer.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-/// Greatest number of trees in one sum.
+/// Maximum number of trees in an ensemble.
 const TREES: usize = 16_384;
-/// Greatest number of nodes in one tree.
+/// Maximum number of nodes in a tree.
 const NODES: usize = 4096;
 
-/// No node may be worth more than this, in milli-decibans, above or below the root of its tree.
+/// Maximum absolute value of a node relative to the root, in milli-decibans.
 pub const NODE_LIMIT: u32 = 100_000;
 
-/// A question: values up to the threshold go left.
+/// A threshold test on one feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Split {
-    /// Position of the feature in the model.
+    /// Index of the feature in the model.
     pub feature: u16,
-    /// The greatest value that goes left.
+    /// Values up to and including the threshold go left.
     pub threshold: i32,
-    /// Position of the left child in the tree; greater than that of its parent.
+    /// Index of the left child, always greater than its parent's.
     pub left: u16,
-    /// Position of the right child in the tree; greater than that of its parent.
+    /// Index of the right child, always greater than its parent's.
     pub right: u16,
 }
 
 /// A node of a tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Node {
-    /// What an item that gets here is worth, in milli-decibans; 0 at the root.
+    /// Score of an item that reaches this node, in milli-decibans. Always 0 at the root.
     pub value: i32,
-    /// Where it goes on; nothing at a leaf.
+    /// The node's split, or `None` for a leaf.
     pub split: Option<Split>,
 }
 
-/// A tree; the root comes first.
+/// A decision tree with its root at index 0.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tree {
     /// The nodes, each parent before its children.
@@ -41,8 +41,8 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Walks down and adds to the share of each split's feature what the step is worth: the child's value minus the
-    /// parent's. The shares telescope to the value of the leaf, which is returned.
+    /// Walks to a leaf and returns its value. Each step adds `child.value - parent.value` to the split feature's
+    /// contribution, so the additions sum to the leaf value.
     pub(crate) fn walk(&self, values: &[i32], shares: &mut [i32]) -> i32 {
         let mut here = self.nodes.first();
         let mut value = 0;
@@ -60,9 +60,9 @@ impl Tree {
         value
     }
 
-    /// Like [`walk`](Self::walk) with some values unknown: at a split on one of these it goes both ways, in the proportion of the
-    /// training rows, and the step counts for nothing. That proportion follows from the nodes, since the value of each is the mean
-    /// of its children's.
+    /// Like [`walk`](Self::walk), but allows unknown values. A split on an unknown value contributes nothing and
+    /// follows both branches, weighted by their share of the training rows. The shares are recovered from the node
+    /// values, since each is the weighted mean of its children's.
     pub(crate) fn walk_averaging(&self, values: &[Option<i32>], shares: &mut [f64]) {
         let node = |at: u16| self.nodes.get(usize::from(at));
         let mut open = Vec::from_iter(node(0).map(|root| (root, 1.0)));
@@ -87,7 +87,7 @@ impl Tree {
         }
     }
 
-    /// Refuses what is not a tree, and else returns the greatest sum of steps, each without its sign, on any way down.
+    /// Validates the tree and returns the largest sum of absolute contributions on any path from the root.
     pub(crate) fn check(&self, features: usize) -> Result<i64, String> {
         let count = self.nodes.len();
         match self.nodes.first() {
@@ -95,7 +95,7 @@ impl Tree {
             Some(root) if root.value != 0 => return Err("the root of a tree has a value other than 0".to_owned()),
             Some(_) => {}
         }
-        // The sum of steps to each node; filled in from above, since children come later.
+        // The path sum for each node. One forward pass suffices because children follow their parents.
         let mut steps: Vec<Option<i64>> = vec![None; count];
         if let Some(root) = steps.first_mut() {
             *root = Some(0);
@@ -131,7 +131,7 @@ impl Tree {
     }
 }
 
-/// Refuses sums of trees that are larger than a reader accepts.
+/// Rejects ensembles that exceed the decoder's limits.
 pub(crate) fn check_sizes(trees: &[Tree]) -> Result<(), String> {
     within("trees", trees.len(), TREES)?;
     trees
@@ -139,7 +139,7 @@ pub(crate) fn check_sizes(trees: &[Tree]) -> Result<(), String> {
         .try_for_each(|tree| within("nodes in a tree", tree.nodes.len(), NODES))
 }
 
-/// Refuses a list that is longer than its bound.
+/// Fails if `count` exceeds `limit`.
 pub(crate) fn within(what: &str, count: usize, most: usize) -> Result<(), String> {
     if count > most {
         return Err(format!("{count} {what}; at most {most} are allowed"));
@@ -147,7 +147,7 @@ pub(crate) fn within(what: &str, count: usize, most: usize) -> Result<(), String
     Ok(())
 }
 
-/// Writes a list with its length; one that is longer than its bound was refused when the model was made.
+/// Encodes a length-prefixed list. Its length was validated when the model was built.
 pub(crate) fn put_list<T>(list: &[T], out: &mut Vec<u8>, put: impl Fn(&T, &mut Vec<u8>)) {
     u32::try_from(list.len()).unwrap_or(u32::MAX).put(out);
     for element in list {
@@ -155,7 +155,7 @@ pub(crate) fn put_list<T>(list: &[T], out: &mut Vec<u8>, put: impl Fn(&T, &mut V
     }
 }
 
-/// Reads a list of at most so many.
+/// Decodes a length-prefixed list of at most `limit` elements.
 pub(crate) fn take_list<T>(
     from: &mut Reader<'_>,
     most: usize,
@@ -173,12 +173,12 @@ pub(crate) fn take_list<T>(
     (0..count).map(|_| take(from)).collect()
 }
 
-/// Writes trees.
+/// Encodes a tree ensemble.
 pub(crate) fn put_trees(trees: &[Tree], out: &mut Vec<u8>) {
     put_list(trees, out, |tree, out| put_list(&tree.nodes, out, put_node));
 }
 
-/// Reads trees.
+/// Decodes a tree ensemble.
 pub(crate) fn take_trees(from: &mut Reader<'_>) -> Result<Vec<Tree>, CodecError> {
     take_list(from, TREES, "trees", |from| {
         let nodes = take_list(from, NODES, "nodes", take_node)?;

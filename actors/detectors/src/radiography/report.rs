@@ -1,11 +1,12 @@
-//! What a vendor's recognition says, with the meaning of a DICOS threat report.
+//! Converts a vendor's automatic threat recognition results (DICOS threat reports) into likelihood ratios.
 //!
-//! A probability is the vendor's posterior in its own test: divided by the odds of that test, it is a likelihood ratio. If
-//! the share of threats in the test is not stated, it is taken as one half, as in a balanced test. An alarm without a
-//! probability is taken at the published operating point of 90 % at 6 % false alarms (arXiv 1609.02805).
+//! A reported probability is the posterior in the vendor's own test, so its odds divided by that test's prior odds give
+//! a likelihood ratio. An unstated test prevalence defaults to one half, as in a balanced test. An alarm without a
+//! probability uses the published operating point of 90 % detection at 6 % false alarms (arXiv 1609.02805).
 //!
-//! "Could not look" is never "saw nothing": a shielded object says nothing, and an image that was decided clear says
-//! nothing about families that no object names, because nobody says what was looked for.
+//! A missing assessment never counts as a negative result. Shielded objects give no evidence. A cleared image gives no
+//! evidence on threat families without a reported object, because reports do not list the threats that were searched
+//! for.
 
 use portcullis_domain::evidence::{Ability, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -13,27 +14,27 @@ use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, ThreatCategory, ThreatFlag, ThreatObject, ThreatReport,
 };
 
-/// Probabilities are believed between these.
+/// Probabilities are clamped to this range.
 const BELIEVED: std::ops::RangeInclusive<f64> = 0.005..=0.995;
-/// Share of threats in a test that does not state it.
+/// Assumed share of threats in the vendor's test if the report omits it.
 const TEST_PREVALENCE: f64 = 0.5;
-/// Alarms among threats and among none, where no probability is given.
+/// Detection rate and false alarm rate, used when no probability is reported.
 const OPERATING_POINT: (f64, f64) = (0.90, 0.06);
-/// Nobody is sure beyond this, natural log: a likelihood ratio of 200. It keeps a vendor's own calibration from being the
-/// whole verdict.
+/// Cap on the natural-log likelihood ratio (a ratio of 200), so that a vendor's calibration alone cannot determine the
+/// verdict.
 const LOG_RATIO_MAX: f64 = 5.3;
 
-/// What all reports of a pass come to.
+/// The combined result of all threat reports of a pass.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Opinion {
-    /// Natural-log likelihood ratios by family; none for a family that no object names.
+    /// Natural-log likelihood ratios by family, or `None` for a family without a reported object.
     pub(super) log_ratios: [Option<f64>; 6],
     pub(super) ability: Ability,
     pub(super) findings: Vec<Finding>,
 }
 
 impl Opinion {
-    /// Of several objects and reports, the greatest ratio of a family counts: they share one image and its errors.
+    /// Takes the highest ratio per family over all objects and reports, because they share one image and its errors.
     pub(super) fn of(reports: &[ThreatReport]) -> Self {
         let mut opinion = Self {
             log_ratios: [None; 6],
@@ -75,7 +76,7 @@ impl Opinion {
             if object.ability == AbilityAssessment::Shield {
                 continue;
             }
-            // A report that broke off may still have found something, but cannot say that something is not there.
+            // An aborted report can give evidence for a threat, but not against one.
             let ratio = log_ratio(object, prevalence).filter(|ratio| *ratio > 0.0 || report.abort.is_none());
             if let Some(ratio) = ratio {
                 self.take(family(object.category), ratio);
@@ -102,7 +103,7 @@ fn no_alarm() -> f64 {
     ((1.0 - OPERATING_POINT.0) / (1.0 - OPERATING_POINT.1)).ln()
 }
 
-/// What one object says; nothing if neither probability nor flag does.
+/// Returns an object's log-likelihood ratio, or `None` if it has no probability and its flag is unknown.
 fn log_ratio(object: &ThreatObject, prevalence: f64) -> Option<f64> {
     let logit = |share: f64| {
         let share = share.clamp(*BELIEVED.start(), *BELIEVED.end());

@@ -1,4 +1,4 @@
-//! What a load looks like, in a few bytes: for the goods match, and to find similar scans.
+//! A compact descriptor of a load's appearance, used for goods matching and similar-scan search.
 
 use std::fmt;
 
@@ -7,25 +7,25 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use super::anomaly::field::{Field, quantile};
 use super::anomaly::scene::Scene;
 
-/// Components of a signature.
+/// Number of components in a signature.
 pub const COMPONENTS: usize = 24;
-/// The usual spread of a component among all kinds of goods, in its units.
+/// Typical spread of a component across all kinds of goods, in quantisation steps.
 const SPREAD: f32 = 24.0;
-/// Roof and floor, seen at an angle, stay below this, g/cm².
+/// Minimum areal mass of goods, in g/cm². The roof and floor, seen at an angle, stay below it.
 const GOODS_MIN: f32 = 10.0;
-/// A load fills at least this share of the side, and of a column that it stands in.
+/// Minimum filled fraction of the side view (to count as a load) and of a column (to count as laden).
 const FILLED_MIN: (f32, f32) = (0.02, 0.1);
-/// Distances at which texture is measured, millimetres.
+/// Distances at which texture is measured.
 const LAGS_MM: [f64; 3] = [40.0, 120.0, 480.0];
-/// The shortest and the longest period of packages along the container, millimetres.
+/// Shortest and longest repeat distance of packages along the container.
 const PERIODS_MM: (f64, f64) = (240.0, 1_600.0);
 
-/// Extent, thickness, texture and rhythm of a load. It does not depend on the direction of travel.
+/// Extent, thickness, texture and periodicity of a load, independent of the direction of travel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signature(pub [u8; COMPONENTS]);
 
 impl Signature {
-    /// None without a load.
+    /// Returns `None` if the scene contains no load.
     pub(super) fn of(scene: &Scene, residual: &Field) -> Option<Self> {
         let (closed, open) = (&scene.mass, &scene.with_gaps);
         let is_goods = |&(column, row): &(usize, usize)| closed.at(column, row) > GOODS_MIN;
@@ -73,7 +73,7 @@ impl Signature {
             around.iter().all(|other| *other >= profile[**at]) && profile[**at] < 0.92 * mean(closed.column(**at))
         };
         let seams = laden.iter().filter(seam).count() as f32 * metre / laden.len() as f32;
-        // Each with its usual value and spread.
+        // Each entry is (value, typical value, spread).
         let components: [(f32, f32, f32); COMPONENTS] = [
             (filled, 0.55, 0.25),
             (laden.len() as f32 / closed.columns as f32, 0.8, 0.25),
@@ -104,7 +104,7 @@ impl Signature {
         Some(Self(components.map(byte)))
     }
 
-    /// The signature that the evidence of a scan records, if it does.
+    /// Parses the signature recorded in a scan's findings, if any.
     pub fn in_findings<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Option<Self> {
         let found = findings
             .into_iter()
@@ -116,12 +116,12 @@ impl Signature {
         Some(Self(bytes))
     }
 
-    /// As evidence records it.
+    /// Encodes the signature as a finding.
     pub fn finding(&self) -> Finding {
         Finding::new(FindingCode::LoadSignature, "image", self.to_string())
     }
 
-    /// How alike two loads look: 1,000 for equal signatures, about 350 for unrelated goods.
+    /// Returns the similarity of two loads: 1,000 for equal signatures, about 350 for unrelated goods.
     pub fn similarity_permille(&self, other: &Self) -> u32 {
         let apart: f32 = self.0.iter().zip(other.0).map(|(a, b)| f32::from(a.abs_diff(b))).sum();
         (1_000.0 * libm::expf(-apart / (SPREAD * COMPONENTS as f32))).round() as u32
@@ -138,12 +138,12 @@ fn log(value: f32, floor: f32) -> f32 {
     libm::logf(value + floor)
 }
 
-/// 0 of nothing.
+/// Returns 0 for an empty slice.
 fn mean(values: &[f32]) -> f32 {
     values.iter().sum::<f32>() / values.len().max(1) as f32
 }
 
-/// The period of a profile in columns, and the autocorrelation of its slope at that distance.
+/// Returns a profile's period in columns and the peak autocorrelation of its slope.
 fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
     let [shortest, longest] = [PERIODS_MM.0, PERIODS_MM.1].map(|mm| scene.cells((mm, 0.0)).0);
     let slopes: Vec<f32> = profile
@@ -154,7 +154,7 @@ fn period(scene: &Scene, profile: &[f32]) -> (f32, f32) {
     let whole = at(0).max(f32::MIN_POSITIVE);
     let all: Vec<(usize, f32)> = (shortest..=longest).map(|lag| (lag, at(lag) / whole)).collect();
     let best = all.iter().map(|(_, rhythm)| *rhythm).fold(0.0, f32::max);
-    // Multiples of the period correlate about as well.
+    // Multiples of the period correlate almost equally well, so take the shortest strong lag.
     let first = all.iter().find(|(_, rhythm)| *rhythm >= 0.7 * best);
     (first.map_or(longest, |(lag, _)| *lag) as f32, best)
 }

@@ -1,7 +1,8 @@
-//! A model that was trained on one site's own scans: it finds added objects, and compares the load with the declared goods.
+//! A model trained on one site's own scans. Detects added objects and compares the load with the declared goods.
 //!
-//! Windows that stand out are proposed (`proposals`), described (`candidates`, `matching`) and scored by boosted trees. The score of
-//! an image is that of its best window. It becomes a likelihood ratio by a line that was fitted on scans that the trees had not seen.
+//! The pipeline proposes salient windows (`proposals`), extracts their features (`candidates`, `matching`) and scores
+//! them with boosted trees. An image's score is its highest window score. A linear calibration, fitted on held-out
+//! scans, converts the score to a likelihood ratio.
 
 pub(super) mod candidates;
 pub(super) mod goods_match;
@@ -19,22 +20,22 @@ use crate::tree::{self, Tree, put_trees, take_trees, within};
 
 /// Natural-log odds of one milli-deciban.
 const MILLI_DECIBAN: f64 = std::f64::consts::LN_10 / 10_000.0;
-/// The ranking weight stays within this, natural log: 6 dB.
+/// Bound on the ranking weight, as a natural log (6 dB).
 const RANKING_MAX: f64 = 1.38;
-/// The most trees that shortlist candidates, and the length of the list.
+/// Maximum number of trees used to shortlist candidates, and the length of the shortlist.
 const SHORTLIST: (usize, usize) = (200, 48);
 
-/// A straight line from a score to a natural-log likelihood ratio.
+/// A linear map from a score to a natural-log likelihood ratio.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Line {
-    /// Thousandths.
+    /// Slope, in thousandths.
     pub slope: i32,
-    /// Thousandths.
+    /// Intercept, in thousandths.
     pub offset: i32,
 }
 
 impl Line {
-    /// The line with this slope and offset.
+    /// Creates a line from its slope and offset.
     pub fn new(slope: f64, offset: f64) -> Self {
         let [slope, offset] = [slope, offset].map(super::features::thousandths);
         Self { slope, offset }
@@ -44,7 +45,7 @@ impl Line {
         (f64::from(self.offset) + f64::from(self.slope) * score) / 1_000.0
     }
 
-    /// The likelihood ratio. It approaches `most` without reaching it, so that scores keep their order.
+    /// Returns the likelihood ratio, which approaches `cap` asymptotically to preserve the order of scores.
     fn ratio(self, score: f64, most: f64) -> f64 {
         1.0 / (libm::exp(-self.at(score)) + 1.0 / most)
     }
@@ -64,19 +65,20 @@ impl Canonical for Line {
 /// Boosted trees over the features of a candidate.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Classifier {
-    /// The score before any tree, milli-decibans.
+    /// Base score, in milli-decibans.
     pub bias: i32,
-    /// The trees.
+    /// Trees whose leaf values are added to the bias.
     pub trees: Vec<Tree>,
 }
 
 impl Classifier {
-    /// Natural-log odds, among the training examples, that a candidate shows an object.
+    /// Returns the natural-log odds that a candidate shows an object, at the prevalence of the training set.
     pub fn score(&self, candidate: &Candidate) -> f64 {
         self.log_odds(self.trees.iter().filter_map(|tree| leaf(tree, candidate)).sum())
     }
 
-    /// The best candidates with their scores, the highest first. A sample of the trees shortlists them, which saves most of the time.
+    /// Returns the top `count` candidates with their scores, highest first. Shortlisting with a subset of the trees
+    /// saves most of the run time.
     pub(super) fn best<T>(&self, found: Vec<(Candidate, T)>, count: usize) -> Vec<(f64, T)> {
         let step = self.trees.len().div_ceil(SHORTLIST.0).max(1);
         let shortlist = self.ranked(found, step).take(SHORTLIST.1.max(count));
@@ -84,10 +86,10 @@ impl Classifier {
         best.map(|(sum, (_, with))| (self.log_odds(sum), with)).collect()
     }
 
-    /// With the sum of every `step`th tree in milli-decibans, the highest first.
+    /// Scores candidates with every `step`th tree, in milli-decibans, and returns them highest first.
     fn ranked<T>(&self, found: Vec<(Candidate, T)>, step: usize) -> impl Iterator<Item = (f64, (Candidate, T))> {
         let mut ranked = Vec::from_iter(found.into_iter().map(|one| (0.0_f64, one)));
-        // Tree by tree, because all of them do not fit into the cache.
+        // Trees are the outer loop because the whole ensemble does not fit in the CPU cache.
         for tree in self.trees.iter().step_by(step) {
             for (sum, (candidate, _)) in &mut ranked {
                 *sum += leaf(tree, candidate).unwrap_or(0.0);
@@ -102,7 +104,7 @@ impl Classifier {
     }
 }
 
-/// The value of the leaf that a candidate reaches, milli-decibans.
+/// Returns the value of the leaf that a candidate reaches, in milli-decibans.
 fn leaf(tree: &Tree, candidate: &Candidate) -> Option<f64> {
     let mut node = tree.nodes.first()?;
     while let Some(split) = node.split {
@@ -114,20 +116,20 @@ fn leaf(tree: &Tree, candidate: &Candidate) -> Option<f64> {
     Some(f64::from(node.value))
 }
 
-/// What a site model is made of.
+/// The trained parameters of a site model.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SiteParts {
     /// Scores candidates.
     pub classifier: Classifier,
-    /// From the score of an image to the likelihood ratio of an object that shows.
+    /// Maps an image score to the likelihood ratio of a visible object.
     pub calibration: Line,
-    /// No likelihood ratio is trusted beyond this, given the number of honest scans.
+    /// Cap on the likelihood ratio, based on the number of compliant scans.
     pub ratio_max: u32,
-    /// Share of the objects that show at all, thousandths.
+    /// Share of hidden objects that are visible in a scan, in thousandths.
     pub shown: u16,
-    /// From the score of an image to its rank among honest ones: 0 at about their median, 1 where a tenth score higher.
+    /// Maps an image score to its rank among compliant scans: 0 near their median, 1 at their 90th percentile.
     pub ranking: Line,
-    /// What the site's goods look like; none if too few scans had a heading.
+    /// Reference data for goods matching, or `None` if too few scans had an HS heading.
     pub goods: Option<GoodsMatch>,
 }
 
@@ -144,16 +146,17 @@ impl SiteParts {
         within("reference scans", references, REFERENCES_MAX)
     }
 
-    /// Natural-log likelihood ratio of a hidden object, if a share of such objects would look like the one with this score.
+    /// Returns the natural-log likelihood ratio of a hidden object. `fit` is the share of such objects that would
+    /// resemble the one scored.
     pub(super) fn log_ratio(&self, score: f64, fit: f64) -> f64 {
         let shown = f64::from(self.shown) / 1_000.0;
         libm::log(1.0 - shown + shown * fit * self.calibration.ratio(score, f64::from(self.ratio_max)))
     }
 
-    /// A weight by rank alone: 0 for the median honest scan, 3 dB where a tenth score higher, never more than 6 dB.
+    /// Returns a weight based only on rank: 0 for the median compliant scan, 3 dB at the 90th percentile, at most 6 dB.
     ///
-    /// A policy holds only above the weight of no evidence, and the likelihood ratio at a hold rate of 10 % is often below 1.
-    /// Without this, no threshold could reach that rate.
+    /// A policy can hold a container only if its evidence has positive weight, but the likelihood ratio at a 10 % hold
+    /// rate is often below 1. Without the rank weight, no threshold could reach that rate.
     pub(super) fn by_rank(&self, score: f64) -> f64 {
         let rank = self.ranking.at(score);
         RANKING_MAX * rank / (1.0 + rank.abs())

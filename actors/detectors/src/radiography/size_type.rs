@@ -1,11 +1,11 @@
-//! What an ISO 6346 size and type code says about the box.
+//! Decodes container dimensions and type from an ISO 6346 size and type code.
 
 /// A size and type code such as `45G1`; it may be empty or unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SizeType<'a>(pub &'a str);
 
 impl SizeType<'_> {
-    /// Outer length, millimetres (ISO 668: 10, 20, 30, 40, 45 and 48 feet).
+    /// Returns the outer length (ISO 668: 10, 20, 30, 40, 45 and 48 feet).
     pub fn length_mm(self) -> Option<f64> {
         match self.0.chars().next()? {
             '1' => Some(2_991.0),
@@ -18,7 +18,8 @@ impl SizeType<'_> {
         }
     }
 
-    /// Usual height inside, millimetres: the outer height of ISO 668 less roof and floor, which insulation makes thicker.
+    /// Returns the typical inner height: the ISO 668 outer height minus the roof and floor, which are thicker if
+    /// insulated.
     pub fn inner_height_mm(self) -> Option<f64> {
         let outer = match self.0.chars().nth(1)? {
             '0' => 2_438.0,
@@ -30,12 +31,12 @@ impl SizeType<'_> {
         Some(outer - if self.is_insulated() { 330.0 } else { 200.0 })
     }
 
-    /// Refrigerated or insulated.
+    /// Returns whether the container is refrigerated or insulated.
     pub fn is_insulated(self) -> bool {
         matches!(self.type_letter(), Some('R' | 'H'))
     }
 
-    /// Whether it has a refrigeration unit built in; none if the type is not given.
+    /// Returns whether the container has a built-in refrigeration unit, or `None` if the type is missing.
     pub fn is_reefer(self) -> Option<bool> {
         self.type_letter().map(|letter| letter == 'R')
     }

@@ -1,9 +1,10 @@
-//! The median of several blocks of values at once: each is sorted once, and then serves all windows that it is a part of.
+//! Computes the median across several blocks of values. Each block is sorted once and reused by every window that
+//! contains it.
 
-/// Magnitudes of the values of a block in ascending order; what is not a number is left out.
+/// The absolute values of a block in ascending order, excluding NaN.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SortedBlock {
-    /// As integers of the same order.
+    /// Bit patterns, which sort in the same order as non-negative floats.
     sorted: Vec<u32>,
 }
 
@@ -18,12 +19,12 @@ impl SortedBlock {
     }
 }
 
-/// The middle magnitude of all blocks together, of an even number the upper; none if there is nothing.
+/// Returns the median magnitude across all blocks (the upper one for an even count), or `None` if all are empty.
 pub(super) fn median<'a>(blocks: impl Iterator<Item = &'a SortedBlock>) -> Option<f32> {
-    // What may still be the median, and how much of it is below the number in question.
+    // For each block: the remaining candidates, and how many of them are below the pivot.
     let mut parts: Vec<(&[u32], usize)> = blocks.map(|block| (block.sorted.as_slice(), 0)).collect();
     let mut smaller = parts.iter().map(|(part, _)| part.len()).sum::<usize>() / 2;
-    // Bit by bit the greatest number with no more than half of them below it; each step leaves fewer to look at.
+    // Build, bit by bit, the largest number with at most half of the values below it. Each step narrows the candidates.
     let mut found = 0;
     for bit in (0..u32::BITS).rev() {
         let next = found | 1 << bit;

@@ -1,19 +1,19 @@
-//! The median of a window that moves along a line: kept sorted, of which one value leaves and one comes.
+//! A sliding-window median. The window stays sorted as values are replaced one at a time.
 
-/// The numbers of a window in ascending order; what is not a number is left out.
+/// The values of a window in ascending order, excluding NaN.
 #[derive(Debug, Clone, Default)]
 pub(super) struct SortedWindow {
-    /// As integers of the same order: those compare without branches.
+    /// Order-preserving integer keys, which compare without branches.
     sorted: Vec<i32>,
 }
 
-/// An integer for each number, in the order of [`f32::total_cmp`]; its own inverse.
+/// Maps float bits to an integer that sorts like [`f32::total_cmp`]. The mapping is its own inverse.
 fn ordered(bits: i32) -> i32 {
     bits ^ (((bits >> 31) as u32) >> 1) as i32
 }
 
 impl SortedWindow {
-    /// One value leaves, which must be in the window, and one comes; either may be none by not being a number.
+    /// Removes `outgoing`, which must be in the window, and inserts `incoming`. Pass NaN to skip either step.
     pub(super) fn replace(&mut self, leaving: f32, coming: f32) {
         let key = |value: f32| (!value.is_nan()).then(|| ordered(value.to_bits() as i32));
         let place = |sorted: &[i32], key: i32| sorted.partition_point(|other| *other < key);
@@ -34,7 +34,7 @@ impl SortedWindow {
         }
     }
 
-    /// The middle one, of an even number the upper; none if there is nothing.
+    /// Returns the median (the upper one for an even count), or `None` if the window is empty.
     pub(super) fn median(&self) -> Option<f32> {
         let middle = self.sorted.get(self.sorted.len() / 2)?;
         Some(f32::from_bits(ordered(*middle) as u32))

@@ -20,7 +20,7 @@ const AIR_ROWS: u32 = 20;
 /// Columns of a 20-foot container with 20 columns of air at each end.
 const COLUMNS: u32 = 606 + 40;
 
-/// Transmission of a picture: walls everywhere, and what `goods` puts in, both as transmission.
+/// Returns the pixel value for the combined transmission of the container walls and `goods`.
 fn pixel(goods: &impl Fn(u32, u32) -> f64, column: u32, row: u32) -> u16 {
     let in_box = (20..COLUMNS - 20).contains(&column) && row >= AIR_ROWS;
     let transmission = if in_box { 0.87 * goods(column, row) } else { 1.0 };
@@ -70,12 +70,12 @@ fn rice() -> Manifest {
     }
 }
 
-/// Goods of this transmission up to half the height.
+/// Transmission of uniform goods stacked to half the height.
 fn half_full(_: u32, row: u32) -> f64 {
     if row > 130 { 0.05 } else { 1.0 }
 }
 
-/// The same with a block.
+/// `half_full` plus a dense block.
 fn with_block(column: u32, row: u32) -> f64 {
     let block = (300..340).contains(&column) && (160..200).contains(&row);
     half_full(column, row) * if block { 0.8 } else { 1.0 }
@@ -95,13 +95,13 @@ fn interpret(strips: &[ImageStrip]) -> Interpretation {
     interpreter.interpret(&rice())
 }
 
-/// The codes of the findings, but for the one that every located container has.
+/// Returns the finding codes, except the routine `ContainerLocated`.
 fn codes(result: &Interpretation) -> Vec<FindingCode> {
     let codes = result.findings.iter().map(|finding| finding.code);
     codes.filter(|code| *code != FindingCode::ContainerLocated).collect()
 }
 
-/// Metres from the front that a mark names.
+/// Parses the distance from the front out of a finding's detail.
 fn from_front(detail: &str) -> f64 {
     let (_, place) = detail.split_once(" m at ").unwrap();
     place.split(' ').next().unwrap().parse().unwrap()
@@ -128,24 +128,24 @@ fn a_block_in_even_goods_stands_out_with_its_place_and_even_goods_do_not() {
     assert_eq!(narcotics(&result), result.weights.of(ThreatFamily::Explosives));
 }
 
-/// Cartons, some 65 g/cm² of them, up to 1.7 m.
+/// Cartons of about 65 g/cm², stacked 1.7 m high.
 fn cartons(_: u32, row: u32) -> f64 {
     if row > 70 { 0.07 } else { 1.0 }
 }
 
-/// The same with somebody among them, whose head is above them: some 15 g/cm² of water, as transmission.
+/// `cartons` with a person (about 15 g/cm² of water) whose head rises above them.
 fn with_somebody(column: u32, row: u32) -> f64 {
     let room = (300..345).contains(&column) && (40..150).contains(&row);
     if room { 0.58 } else { cartons(column, row) }
 }
 
-/// The same with a room and nobody in it.
+/// `cartons` with an empty cavity.
 fn with_a_room(column: u32, row: u32) -> f64 {
     let room = (300..345).contains(&column) && (40..150).contains(&row);
     if room { 1.0 } else { cartons(column, row) }
 }
 
-/// The same with a crate of arms: as much as 13 cm of steel besides the cartons.
+/// `cartons` plus a crate of weapons, equivalent to 13 cm of steel.
 fn with_arms(column: u32, row: u32) -> f64 {
     let crate_of_arms = (300..345).contains(&column) && (160..195).contains(&row);
     cartons(column, row) * if crate_of_arms { 0.05 } else { 1.0 }
@@ -185,7 +185,7 @@ fn arms_are_thicker_than_the_goods_of_their_stack() {
         interpreter.interpret(&shoes()).weights.of(ThreatFamily::Weapons)
     };
     assert!(arms(with_arms) > 6_000, "{}", arms(with_arms));
-    // A row in which every second stack lacks a carton has places that are denser than the row, and no denser than goods.
+    // If some stacks lack a carton, the full stacks are denser than the rest of that row but no denser than the goods.
     let uneven: fn(u32, u32) -> f64 = |column, row| {
         let lower = (column / 45).is_multiple_of(3) && row < 100;
         if lower { 1.0 } else { cartons(column, row) }
@@ -291,7 +291,7 @@ fn dark_parts_are_shielded_by_their_share_and_hide_what_is_missing() {
     let little = dark(30);
     assert_eq!(little.ability, Ability::Degraded);
     assert_eq!(codes(&little), [FindingCode::NotPenetrated], "{little:?}");
-    // What is missing may stand behind the dark part, so that it weighs for nothing.
+    // The opaque area may hide the missing mass, so the shortfall is not evidence.
     assert!(little.weights.of(ThreatFamily::Undeclared) < 0, "{little:?}");
     let much = dark(100);
     assert_eq!(much.ability, Ability::Shielded);
@@ -347,7 +347,7 @@ fn two_energies_tell_steel_from_straw_where_nobody_names_the_goods() {
     manifest.goods[0].commodity_code = "".into();
     for (material, areal) in [(Material::Iron, 90.0), (Material::Water, 60.0)] {
         let energies = [(6_000, &six), (9_000, &nine)].map(|(endpoint_kev, beam)| {
-            // What the pixels have to be for this much of the material.
+            // Find the pixel value that corresponds to this areal mass of the material.
             let wanted = beam.as_cellulose(areal, material);
             let full = f64::from(TRANSMISSION_FULL);
             let value = (1..60_000_u16)
@@ -364,7 +364,7 @@ fn two_energies_tell_steel_from_straw_where_nobody_names_the_goods() {
             interpreter.push_strip(&both);
         }
         let (kg, _) = interpreter.goods_kg(&manifest).unwrap();
-        // Inside the ends, without the walls.
+        // The expected mass excludes the container's ends and walls.
         let expected = (areal - load::WALLS) * (606.0 - 24.0) * 220.0 / 1_000.0;
         assert!((kg / expected - 1.0).abs() < 0.05, "{material:?}: {kg} {expected}");
     }
@@ -409,9 +409,10 @@ fn a_vendors_probability_is_weighed_against_the_odds_of_its_test() {
     };
     // 9 to 1 in a balanced test: 9.5 decibans.
     assert_eq!(of(Some(900_000), None), 9_542);
-    // The same in a test with nine threats in ten says nothing.
+    // At 90 % prevalence, the same probability is no evidence.
     assert_eq!(of(Some(900_000), Some(900_000)), 0);
-    // Certainty is not believed, and no probability is the operating point: 90 % at 6 %, 11.8 decibans.
+    // Certainty is clamped. A missing probability uses the operating point of 90 % detection at 6 % false alarms: 11.8
+    // decibans.
     assert!((20_000..WEIGHT_CAP).contains(&of(Some(1_000_000), None)));
     assert!((of(None, None) - 11_761).abs() < 2);
 }
@@ -426,7 +427,7 @@ fn what_recognition_could_not_look_at_is_not_clear() {
         codes(&result).contains(&FindingCode::RecognitionIncomplete),
         "{result:?}"
     );
-    // What the image itself says stays.
+    // The evidence from the image itself is unchanged.
     let own = interpret(&strips(half_full)).weights;
     assert_eq!(result.weights, own);
 

@@ -1,17 +1,18 @@
-//! The physical rules: what anomalies and mass weigh, against what is declared.
+//! Rule-based scoring: converts anomalies and the measured mass into weights of evidence, given the declaration.
 //!
 //! # Anomalies
-//! The highest score of an honest load and the score of a threat that shows are both taken as log-logistic, whose tails are heavy.
-//! The weight is the ratio of their densities. Scores are already relative to the clutter of their own load, so the declared
-//! goods change little. Part of all threats never shows, and neither does what lies where the beam has not been, so seeing
-//! nothing weighs little.
+//! The top anomaly score of a compliant load and the score of a visible threat are both modelled as log-logistic
+//! (heavy-tailed). The weight is the ratio of their densities. Scores are already relative to the load's own clutter,
+//! so the declared goods have little effect. Some threats are never visible, and others lie where the beam did not
+//! reach, so a clean image is only weak evidence.
 //!
-//! For raw images the distributions follow the simulated port. Pictures in 8 bits hide most of a dense load and show the rest
-//! faintly, so for them the rules are set to hold more: about one honest load in seven. Their weights overstate the likelihood ratio
-//! that the simulated port would give.
+//! For raw images, the distributions match the simulated port. 8-bit images hide most of a dense load and show the rest
+//! faintly, so their rules are tuned to hold more: about one compliant load in seven. Their weights therefore overstate
+//! the likelihood ratio in the simulated port.
 //!
 //! # Mass
-//! The hypotheses are those of the weighbridge, which measures the same thing in another way; only the error differs.
+//! The mass check uses the weighbridge's hypotheses, since both measure the same quantity. Only the measurement error
+//! differs.
 
 use portcullis_domain::evidence::ThreatFamily;
 
@@ -28,7 +29,7 @@ use crate::weighbridge;
 #[derive(Clone, Copy)]
 struct Scores {
     median: f64,
-    /// The greater, the narrower.
+    /// Higher values give a narrower distribution.
     shape: f64,
 }
 
@@ -40,14 +41,14 @@ impl Scores {
     }
 }
 
-/// What scores are expected in one image.
+/// The expected score distributions for one image.
 #[derive(Clone, Copy)]
 struct Expectation {
-    /// The highest of an honest load.
+    /// Top score of a compliant load.
     honest: Scores,
-    /// That of a threat that shows.
+    /// Score of a visible threat.
     threat: Scores,
-    /// No model of tails is to be trusted beyond this likelihood ratio.
+    /// Cap on the likelihood ratio, because the modelled tails are unreliable.
     ratio_max: f64,
 }
 
@@ -63,7 +64,7 @@ impl Expectation {
         };
         let (threat, ratio_max) = match (greys, order) {
             (Greys::Fine, Order::Empty | Order::Homogeneous) => (5.0, 100.0),
-            // Now and then an honest package is much heavier than the others.
+            // A compliant package is occasionally much heavier than the others.
             (Greys::Fine, Order::Packed | Order::Unknown) => (5.0, 25.0),
             (Greys::Fine, Order::Mixed) => (5.0, 10.0),
             (Greys::Coarse, _) => (3.5, 50.0),
@@ -78,55 +79,61 @@ impl Expectation {
         }
     }
 
-    /// How much more common a score is among threats that show than in honest loads.
+    /// Returns the likelihood ratio of a score: visible threat versus compliant load.
     fn ratio(self, score: f64) -> f64 {
-        // Below the median the ratio would rise again, which only says that the tails are assumed.
+        // Below the median the ratio would rise again, an artefact of the assumed tails.
         let score = score.clamp(self.honest.median, 100.0);
         (self.threat.density(score) / self.honest.density(score)).min(self.ratio_max)
     }
 }
 
-/// Where the anomaly of this rank has a score within this range, such places are the texture of the load, as in tyres, and all scores
-/// are reduced in proportion. Beyond the range they are many objects.
+/// (Rank, score range). If the anomaly at this rank scores within the range, the anomalies are the load's texture (such
+/// as tyres) and all scores are scaled down in proportion. Higher scores indicate many real objects and cause no
+/// further reduction.
 const CROWD: (usize, std::ops::RangeInclusive<f64>) = (5, 1.7..=2.6);
-/// For a load in 8 bits, where scores are lower, that range begins here.
+/// Start of the `CLUTTER` range for a load in an 8-bit image, where scores are lower.
 const CROWD_COARSE: f64 = 1.4;
-/// An anomaly is marked if it is this many times as common with a threat: in raw images, and in 8 bits, where ratios are overstated.
+/// Minimum likelihood ratio for marking an anomaly in (raw, 8-bit) images. Ratios are overstated in the latter.
 const RATIO_MARKED: (f64, f64) = (2.2, 5.0);
-/// How much more common a thick block in the evaporator section of a reefer unit is with narcotics. Units differ by maker.
+/// Likelihood ratio for narcotics given a thick block in a reefer unit's evaporator section. Units vary by
+/// manufacturer.
 pub(super) const RATIO_PACKETS: f64 = 15.0;
-/// Goods are lighter in places for many reasons, so such a score counts for this share.
+/// Score discount for a region that is lighter than the goods, which has many benign causes.
 const LIGHTER: f64 = 0.5;
-/// So does the score of what stands free on the floor, as a single package does: no higher than a pallet (millimetres), and with
-/// less than this share of its own thickness around it.
+/// Score discount for a free-standing object such as a single package: less than `PALLET_MM` above the floor, with
+/// surroundings thinner than `FREE_STANDING_MAX_BACKGROUND` times its own thickness.
 const STANDING: f64 = 0.5;
 const PALLET_MM: f64 = 200.0;
 const FREE: f64 = 0.3;
-/// What is at most so many cells high and at least so many long is mostly a step in the surface of the goods, and counts for this share.
+/// (Maximum rows, minimum columns, score discount) for a long thin anomaly, which is usually a step in the surface of
+/// the goods.
 const SLIVER: (usize, usize, f64) = (2, 8, 0.5);
-/// Steelwork of the chassis reaches this far above an estimated floor, millimetres; what looks like it counts for this share.
+/// Height that chassis steelwork can reach above an estimated floor in millimetres, and the score discount for
+/// anomalies that resemble it.
 const STEELWORK: (f64, f64) = (260.0, 0.5);
-/// An object of so many kilograms, in even goods that are so many times as thick, is no fitting and no edge.
+/// Minimum mass in kilograms and minimum goods-to-object thickness ratio at which an object in uniform goods cannot be
+/// a fitting or an edge.
 const BURIED: (f64, f64) = (4.0, 10.0);
-/// What holds more than this share of all mass is the declared load.
+/// An anomaly with a larger share of the total mass is taken to be the declared load.
 const SHARE_MAX: f64 = 0.25;
-/// No hidden block of organic matter is thicker than this, g/cm²: a metre of powder.
+/// Maximum areal mass of a hidden organic block, in g/cm² (one metre of powder).
 const ORGANIC_MAX: f64 = 100.0;
-/// Less is not dense, g/cm²: 4 cm of steel.
+/// Minimum areal mass of a dense object, in g/cm² (4 cm of steel).
 const DENSE_MIN: f64 = 30.0;
-/// A shield of nuclear material adds at least this, g/cm²: 3 cm of lead on each side.
+/// Minimum areal mass of shielding around nuclear material, in g/cm² (3 cm of lead on each side).
 const SHIELD_MIN: f64 = 70.0;
-/// Honest containers that are declared empty and hold a load, and those with undeclared goods in which it shows.
+/// Probability of seeing a load in a container declared empty: (if compliant, if it holds undeclared goods).
 const LOAD_IN_EMPTY: (f64, f64) = (0.005, 0.8);
-/// Relative error of a mass from the fan beam, which magnifies what is nearer to its source.
+/// Relative mass error due to the fan beam, which magnifies objects closer to the source.
 const FAN_SIGMA: f64 = 0.05;
-/// Error of a mass from pallets, dunnage and the floor in view, kilograms.
+/// Mass error due to pallets, dunnage and the visible floor.
 const FITTINGS_KG: f64 = 300.0;
-/// Relative error of a mass from a picture in 8 bits: its grey scale is unknown, and its dark parts have few levels.
+/// Relative mass error of an 8-bit image, whose grey scale is unknown and has few levels in dark areas.
 const COARSE_SIGMA: f64 = 0.5;
 
 impl Anomaly {
-    /// Metal, or a thick block of something lighter, which one energy cannot tell apart.
+    /// Returns whether the anomaly is metal or a thick block of lighter material. A single energy cannot distinguish
+    /// them.
     pub(super) fn is_dense(&self) -> bool {
         self.contrast >= DENSE_MIN
     }
@@ -135,8 +142,9 @@ impl Anomaly {
         self.window.rows.len() <= SLIVER.0 && self.window.columns.len() >= SLIVER.1
     }
 
-    /// In 8 bits a load hides the edge of the floor, so the lowest rows may show twist locks and cross members. What is a cell or
-    /// two wide and much higher is an edge, a strap or a post.
+    /// Returns whether the anomaly resembles steelwork in an 8-bit image. There, a load hides the floor edge, so the
+    /// lowest rows may show twist locks and cross members. A tall anomaly one or two cells wide is an edge, a strap or
+    /// a post.
     fn is_like_steelwork(&self, study: &Study<'_>) -> bool {
         let [_, _, _, height_mm] = study.scene.bounds_mm(&self.window);
         let (columns, rows) = (self.window.columns.len(), self.window.rows.len());
@@ -150,17 +158,17 @@ impl Anomaly {
 
     fn could_be(&self, family: ThreatFamily, order: Order) -> bool {
         match family {
-            // Also goods that were taken out to make room for something lighter.
+            // Includes negative contrast, where goods were removed to make room for something lighter.
             ThreatFamily::Narcotics | ThreatFamily::Explosives => self.contrast < ORGANIC_MAX,
             ThreatFamily::Weapons => self.is_dense(),
             ThreatFamily::Nuclear => self.contrast >= SHIELD_MIN || (self.opaque && self.is_dense()),
-            // In a container without goods, anything is.
+            // In a container declared empty, any object is undeclared.
             ThreatFamily::Undeclared => order == Order::Empty,
             ThreatFamily::People | ThreatFamily::Custom(_) => false,
         }
     }
 
-    /// How much more common such an anomaly is among threats that show than in honest loads.
+    /// Returns the anomaly's likelihood ratio: visible threat versus compliant load.
     fn ratio(&self, study: &Study<'_>) -> f64 {
         let goods = study.order != Order::Empty;
         let even = (study.order, study.scene.greys) == (Order::Homogeneous, Greys::Fine);
@@ -185,7 +193,7 @@ impl Anomaly {
     }
 }
 
-/// Whether an anomaly stands out far enough to be shown to an officer.
+/// Returns whether an anomaly is strong enough to show to an officer.
 pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
     let least = match study.scene.greys {
         Greys::Fine => RATIO_MARKED.0,
@@ -194,10 +202,10 @@ pub(super) fn is_suspect(anomaly: &Anomaly, study: &Study<'_>) -> bool {
     anomaly.ratio(study) >= least
 }
 
-/// Share of the threats of a family that show in an image of the whole load.
+/// Returns the share of a family's threats that are visible in an image of the whole load.
 fn shown(family: ThreatFamily, order: Order) -> f64 {
     match (family, order) {
-        // Only a shield shows.
+        // Only the shielding is visible.
         (ThreatFamily::Nuclear, _) => 0.4,
         (_, Order::Empty | Order::Homogeneous) => 0.8,
         (_, Order::Packed | Order::Unknown) => 0.7,
@@ -205,9 +213,9 @@ fn shown(family: ThreatFamily, order: Order) -> f64 {
     }
 }
 
-/// Natural-log likelihood ratio for a family; none if the image says nothing about it.
+/// Returns the natural-log likelihood ratio for a family, or `None` if the image gives no evidence on it.
 pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
-    // With so little that got through, what is left to compare is edges.
+    // If too much of the load is opaque, only edges remain to compare.
     let searched = study.load.dark_share <= DARK_MAX;
     match family {
         ThreatFamily::Undeclared => match &study.contents {
@@ -215,7 +223,7 @@ pub(super) fn by_rules(family: ThreatFamily, study: &Study<'_>) -> Option<f64> {
             Some(_) => searched.then(|| by_anomalies(family, study)),
             None => study.mass.as_ref().map(|mass| mass.log_ratio),
         },
-        // From above a body is not told from the goods around it.
+        // In the top view, a person is indistinguishable from the surrounding goods.
         ThreatFamily::People => (searched && study.scene.view == View::Side).then(|| {
             let found = !study.outliers.silhouettes.is_empty();
             body::log_ratio(found, study.order, study.seen())
@@ -231,7 +239,7 @@ fn by_anomalies(family: ThreatFamily, study: &Study<'_>) -> f64 {
     by_anomalies_among(study.outliers.anomalies.iter(), family, study)
 }
 
-/// Natural-log likelihood ratio for a family, if the image had only these anomalies.
+/// Returns the natural-log likelihood ratio for a family, considering only the given anomalies.
 pub(super) fn by_anomalies_among<'a>(
     anomalies: impl Iterator<Item = &'a Anomaly>,
     family: ThreatFamily,
@@ -239,16 +247,16 @@ pub(super) fn by_anomalies_among<'a>(
 ) -> f64 {
     let fitting = anomalies.filter(|anomaly| anomaly.could_be(family, study.order));
     let ratio = fitting.map(|anomaly| anomaly.ratio(study)).fold(0.0, f64::max);
-    // What stands out stands out however little was seen; what does not may lie elsewhere.
+    // Partial coverage weakens only negative evidence, because a threat may lie in the unseen part.
     let shown = shown(family, study.order) * if ratio < 1.0 { study.seen() } else { 1.0 };
     (1.0 - shown + shown * ratio).ln()
 }
 
-/// What the mass of the load is compared with, and what came of it.
+/// The result of comparing the measured mass of the load with the declared mass.
 pub(super) struct Mass {
-    /// Declared mass of the part that was seen, kilograms.
+    /// Declared mass of the scanned part.
     pub(super) declared_kg: f64,
-    /// How much more is there, kilograms; negative for less.
+    /// Measured minus declared mass.
     pub(super) excess_kg: f64,
     pub(super) sigma_kg: f64,
     /// Natural-log likelihood ratio for undeclared goods.
@@ -256,8 +264,9 @@ pub(super) struct Mass {
 }
 
 impl Mass {
-    /// Compares the mass of the load with the declared one. Goods lie unevenly, so the declared mass of a part of the container
-    /// is uncertain by half of what was not seen. Where the beam did not get through, there may be as much more as fits in.
+    /// Compares the load's mass with the declared mass. Goods are unevenly distributed, so the declared mass of a
+    /// partial scan has a relative error of half the unscanned fraction. Opaque regions may hide as much mass as fits
+    /// in them.
     pub(super) fn of(load: &Load, greys: Greys, declared_kg: f64) -> Self {
         let part_kg = declared_kg * load.coverage;
         let relative = match greys {
@@ -269,7 +278,7 @@ impl Mass {
             .hypot(relative * part_kg.max(load.goods_kg))
             .hypot(FITTINGS_KG);
         let measured = load.goods_kg - part_kg;
-        // What is missing may be where the beam did not get through.
+        // A shortfall may be hidden in opaque regions.
         let excess_kg = if measured < 0.0 {
             (measured + load.hidden_kg_max).min(0.0)
         } else {
@@ -283,7 +292,7 @@ impl Mass {
         }
     }
 
-    /// Whether the difference is beyond both the error and the usual tolerance of 5 %.
+    /// Returns whether the difference exceeds both three standard errors and the usual 5 % tolerance.
     pub(super) fn differs(&self) -> bool {
         self.excess_kg.abs() > (3.0 * self.sigma_kg).max(0.05 * self.declared_kg)
     }

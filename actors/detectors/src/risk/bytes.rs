@@ -1,4 +1,4 @@
-//! The canonical bytes of a risk model, with every size bounded before anything is read.
+//! Canonical encoding of a risk model. The decoder bounds every length before reading.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
@@ -8,21 +8,17 @@ use super::tables::{Category, CategoryTable, PriceTable, UsualPrice};
 use super::{ALGORITHM, ModelParts, RiskModel, TrainingData};
 use crate::tree::{self, put_list, put_trees, take_list, take_trees, within};
 
-/// What the bytes of every model begin with; the algorithm follows.
+/// Prefix of every encoded model, followed by the algorithm version.
 const MAGIC: [u8; 6] = *b"PCRISK";
-/// The algorithm of models that record no training data.
+/// Algorithm version of models without `TrainingData`.
 const FIRST_ALGORITHM: u16 = 1;
 
-/// Greatest length of a model's name in bytes.
 const NAME: usize = 200;
 
-/// Greatest number of tables of either kind.
+/// Applies separately to category tables and price tables.
 const TABLES: usize = 256;
-/// Greatest number of fields in one key.
 const FIELDS: usize = 8;
-/// Greatest number of values in one table.
 const CATEGORIES: usize = 4_000_000;
-/// Greatest number of features.
 const FEATURES: usize = 1024;
 
 fn invalid(what: &'static str, why: String) -> CodecError {
@@ -136,7 +132,7 @@ fn take_training_data(from: &mut Reader<'_>) -> Result<TrainingData, CodecError>
     })
 }
 
-/// Refuses lists that are longer than a reader accepts.
+/// Rejects lists that exceed the decoder's limits.
 pub(super) fn check_sizes(parts: &ModelParts) -> Result<(), String> {
     within("bytes in the name", parts.name.len(), NAME)?;
     within("category tables", parts.categories.len(), TABLES)?;

@@ -1,34 +1,34 @@
-//! The numbers that the trees ask about.
+//! The numeric features that the risk model's trees split on.
 
 use super::input::{Input, Inputs};
 use super::item::{DeclaredItem, Field};
 use super::tables::{Category, CategoryTable, MISSING, PriceTable, log_quantity, log_unit_price};
 
-/// Where one number about an item comes from. Numbers in brackets are positions of tables in the model.
+/// A numeric feature of a declared item. A variant's `u16` is the index of a table in the model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
-    /// Past odds of fraud of the value; the prior for one that was never seen.
+    /// Historical odds of fraud for the item's category, or the prior if the category is unseen.
     Odds(u16),
-    /// Past odds of critical fraud of the value; the prior for one that was never seen.
+    /// Historical odds of critical fraud for the item's category, or the prior if the category is unseen.
     CriticalOdds(u16),
-    /// Logarithm of how often the value was seen; [`MISSING`] for one that was never seen.
+    /// Logarithm of the category's count in training, or [`MISSING`] if it is unseen.
     Count(u16),
-    /// 1 for a value that was never seen, else 0.
+    /// 1 if the category was not seen in training, otherwise 0.
     Unseen(u16),
-    /// Duty rate, thousandths of a percent.
+    /// Duty rate, in thousandths of a percent.
     TaxRate,
-    /// Logarithm of the price, milli-decibans.
+    /// Logarithm of the price, in milli-decibans.
     Price,
-    /// Logarithm of the mass, milli-decibans.
+    /// Logarithm of the mass, in milli-decibans.
     Mass,
-    /// Logarithm of the unit price, milli-decibans.
+    /// Logarithm of the unit price, in milli-decibans.
     UnitPrice,
-    /// How far the unit price lies above the usual one, milli-decibans.
+    /// Log ratio of the unit price to the median unit price, in milli-decibans.
     Overprice(u16),
 }
 
 impl Feature {
-    /// The table of categories that it reads.
+    /// Returns the index of the category table that this feature reads, if any.
     pub fn category_table(self) -> Option<u16> {
         match self {
             Self::Odds(table) | Self::CriticalOdds(table) | Self::Count(table) | Self::Unseen(table) => Some(table),
@@ -36,7 +36,7 @@ impl Feature {
         }
     }
 
-    /// The table of prices that it reads.
+    /// Returns the index of the price table that this feature reads, if any.
     pub fn price_table(self) -> Option<u16> {
         match self {
             Self::Overprice(table) => Some(table),
@@ -44,7 +44,7 @@ impl Feature {
         }
     }
 
-    /// The fields that make the key of its table; none if it reads no table.
+    /// Returns the key fields of this feature's table, or an empty slice if it has no table.
     pub(super) fn fields<'a>(self, categories: &'a [CategoryTable], prices: &'a [PriceTable]) -> &'a [Field] {
         self.category_table()
             .and_then(|at| categories.get(usize::from(at)))
@@ -53,7 +53,7 @@ impl Feature {
             .unwrap_or_default()
     }
 
-    /// The inputs that it is computed from. If one of them is missing, so is the feature.
+    /// Returns the inputs that this feature depends on. The feature is missing if any of them is.
     pub fn inputs(self, categories: &[CategoryTable], prices: &[PriceTable]) -> Inputs {
         let quantities: &[Input] = match self {
             Self::Price => &[Input::Price],
@@ -65,7 +65,7 @@ impl Feature {
         of_key.chain(quantities.iter().copied()).collect()
     }
 
-    /// In words, for explanations; the same for the same model.
+    /// Returns the feature's name in explanations, which is stable for a given model.
     pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> String {
         let of = join(self.fields(categories, prices));
         match self {
@@ -83,7 +83,7 @@ impl Feature {
         }
     }
 
-    /// The number, given what the category tables know about the item (one look-up each).
+    /// Computes the feature's value. `lookups` has one entry per category table.
     pub fn value(self, item: &DeclaredItem, known: &[Known<'_>], prices: &[PriceTable]) -> i32 {
         let at = |table: u16| known.get(usize::from(table)).copied().unwrap_or_default();
         match self {
@@ -105,7 +105,7 @@ impl Feature {
     }
 }
 
-/// What one category table knows about one item.
+/// The result of looking up an item in a category table.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Known<'a> {
     table: Option<&'a CategoryTable>,
@@ -113,7 +113,7 @@ pub struct Known<'a> {
 }
 
 impl<'a> Known<'a> {
-    /// Looks an item up.
+    /// Looks up `item` in `table`.
     pub fn new(table: &'a CategoryTable, item: &DeclaredItem) -> Self {
         Self {
             table: Some(table),

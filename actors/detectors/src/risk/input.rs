@@ -1,8 +1,8 @@
-//! The inputs that a manifest gives a model, any of which may be missing.
+//! The risk model's inputs from a manifest, any of which may be missing.
 
 use super::item::{DeclaredItem, Field};
 
-/// One thing that a manifest may state about a goods item, or leave out.
+/// An optional attribute of a goods item in a manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Input {
     /// The commodity code.
@@ -18,10 +18,10 @@ pub enum Input {
 }
 
 impl Input {
-    /// All of them.
+    /// All inputs.
     pub const ALL: [Self; 5] = [Self::Code, Self::Origin, Self::Departure, Self::Mass, Self::Price];
 
-    /// The input that a field comes from; none for fields that only customs systems know.
+    /// Returns the input that a field is derived from, or `None` for fields available only in customs systems.
     pub fn of(field: Field) -> Option<Self> {
         match field {
             Field::Hs6 | Field::Heading | Field::Chapter => Some(Self::Code),
@@ -31,7 +31,7 @@ impl Input {
         }
     }
 
-    /// Its name in findings.
+    /// Returns the name used in findings.
     pub fn name(self) -> &'static str {
         match self {
             Self::Code => "commodity code",
@@ -42,7 +42,7 @@ impl Input {
         }
     }
 
-    /// Whether an item leaves it out.
+    /// Returns whether `item` lacks this input.
     pub fn is_missing(self, item: &DeclaredItem) -> bool {
         match self {
             Self::Code => item.hs6.is_empty(),
@@ -53,7 +53,7 @@ impl Input {
         }
     }
 
-    /// Makes it missing.
+    /// Clears this input in `item`.
     pub fn remove(self, item: &mut DeclaredItem) {
         match self {
             Self::Code => item.hs6.clear(),
@@ -70,17 +70,17 @@ impl Input {
 pub struct Inputs(u8);
 
 impl Inputs {
-    /// Those that an item leaves out.
+    /// Returns the inputs that `item` lacks.
     pub fn missing_from(item: &DeclaredItem) -> Self {
         Input::ALL.into_iter().filter(|input| input.is_missing(item)).collect()
     }
 
-    /// Whether it is among them.
+    /// Returns whether the set contains `input`.
     pub fn contains(self, input: Input) -> bool {
         self.0 & (1 << input as u8) != 0
     }
 
-    /// Whether the two have any in common.
+    /// Returns whether the two sets share an input.
     pub fn intersects(self, other: Self) -> bool {
         self.0 & other.0 != 0
     }

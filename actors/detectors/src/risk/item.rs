@@ -1,40 +1,40 @@
-//! One goods item of a customs declaration, as the risk model sees it.
+//! The risk model's input record: one goods item of a customs declaration.
 
 use std::borrow::Cow;
 
-/// What was declared of one goods item. Identifiers and codes are texts, so leading zeros count; an empty text means that
-/// nothing was declared.
+/// The declared attributes of one goods item. Identifiers and codes are strings, so leading zeros are significant. An
+/// empty string means not declared.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeclaredItem {
-    /// Customs office that takes the declaration.
+    /// Customs office that receives the declaration.
     pub office: String,
     /// How the declaration is processed.
     pub process_type: String,
     /// Kind of import.
     pub import_type: String,
-    /// What the goods are imported for.
+    /// Intended use of the goods.
     pub import_use: String,
     /// How duties are paid.
     pub payment_type: String,
     /// Mode of transport.
     pub transport_mode: String,
-    /// Who declares.
+    /// Identifier of the declarant.
     pub declarant: String,
-    /// Who imports.
+    /// Identifier of the importer.
     pub importer: String,
-    /// Who sells.
+    /// Identifier of the seller.
     pub seller: String,
-    /// Express courier, if one carries it.
+    /// Express courier, if any.
     pub courier: String,
     /// Commodity code: six digits of the Harmonized System.
     pub hs6: String,
-    /// Country the goods left.
+    /// Country of dispatch.
     pub departure: String,
-    /// Country the goods were made in.
+    /// Country of origin.
     pub origin: String,
-    /// Legal ground of the duty rate.
+    /// Legal basis of the duty rate.
     pub tax_type: String,
-    /// How the origin is shown on the goods or in the papers.
+    /// How the origin is marked on the goods or documents.
     pub origin_mark: String,
     /// Duty rate in thousandths of a percent.
     pub tax_rate: u32,
@@ -46,14 +46,14 @@ pub struct DeclaredItem {
 
 macro_rules! fields {
     ($($(#[$doc:meta])* $tag:literal $name:ident $words:literal),* $(,)?) => {
-        /// A part of a declared item that takes one of many values without order.
+        /// A categorical field of a declared item.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Field {
             $($(#[$doc])* $name,)*
         }
 
         impl Field {
-            /// All of them, in the order of their tags.
+            /// All fields, in tag order.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
             pub(super) fn tag(self) -> u8 {
@@ -64,7 +64,7 @@ macro_rules! fields {
                 match tag { $($tag => Some(Self::$name),)* _ => None }
             }
 
-            /// In words, for explanations.
+            /// Returns the field's name in explanations.
             pub fn words(self) -> &'static str {
                 match self { $(Self::$name => $words,)* }
             }
@@ -79,42 +79,42 @@ fields! {
     2 ProcessType "process type",
     /// Kind of import.
     3 ImportType "import type",
-    /// What the goods are imported for.
+    /// Intended use of the goods.
     4 ImportUse "import use",
     /// How duties are paid.
     5 PaymentType "payment type",
     /// Mode of transport.
     6 TransportMode "transport mode",
-    /// Who declares.
+    /// Identifier of the declarant.
     7 Declarant "declarant",
-    /// Who imports.
+    /// Identifier of the importer.
     8 Importer "importer",
-    /// Who sells.
+    /// Identifier of the seller.
     9 Seller "seller",
     /// Express courier.
     10 Courier "courier",
     /// Commodity code, six digits.
     11 Hs6 "HS code",
-    /// Its first four digits.
+    /// First four digits of the commodity code.
     12 Heading "HS heading",
-    /// Its first two digits.
+    /// First two digits of the commodity code.
     13 Chapter "HS chapter",
-    /// Country the goods left.
+    /// Country of dispatch.
     14 Departure "departure",
-    /// Country the goods were made in.
+    /// Country of origin.
     15 Origin "origin",
-    /// Legal ground of the duty rate.
+    /// Legal basis of the duty rate.
     16 TaxType "tax type",
-    /// How the origin is shown.
+    /// How the origin is marked.
     17 OriginMark "origin mark",
 }
 
-/// Stands between the values of a combined key; it occurs in no code list.
+/// Separates the values of a composite key. No code list uses this character.
 const BETWEEN: char = '\u{1f}';
 
 impl DeclaredItem {
-    /// The same with only those fields that the decision log holds of a manifest in the clear: goods code, countries, mass
-    /// and price. A model that is to weigh manifests in a cluster is learned from these.
+    /// Returns a copy with only the manifest fields that the decision log stores in plain text: commodity code,
+    /// countries, mass and price. Models that score manifests in a cluster are trained on these fields.
     #[must_use]
     pub fn as_in_manifest(&self) -> Self {
         Self {
@@ -127,7 +127,7 @@ impl DeclaredItem {
         }
     }
 
-    /// The text of one field.
+    /// Returns the value of a field.
     pub fn text(&self, field: Field) -> &str {
         match field {
             Field::Office => &self.office,
@@ -150,7 +150,7 @@ impl DeclaredItem {
         }
     }
 
-    /// The key under which tables know the values of several fields together.
+    /// Returns the table key formed by joining the values of `fields`.
     pub fn key(&self, fields: &[Field]) -> Cow<'_, str> {
         match fields {
             [] => Cow::Borrowed(""),

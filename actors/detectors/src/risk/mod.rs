@@ -1,16 +1,17 @@
-//! How risky a declared goods item is, by a model learned from past outcomes, as an exact sum of integers.
+//! Scores the fraud risk of a declared goods item with a model trained on past outcomes. The score is an exact integer
+//! sum.
 //!
-//! The model is a sum of decision trees over numbers that tables and logarithms give. Every node of a tree has a value in
-//! milli-decibans; a step from a node to its child is worth the difference, and is put down to the feature that the node
-//! asks about. The steps of one walk telescope, so the bias and one contribution for each feature add up to the score
-//! without a remainder: what an officer reads is all that was decided on.
+//! The model is an ensemble of decision trees over table lookups and logarithms. Every node has a value in
+//! milli-decibans, and the difference between a node and the chosen child is attributed to the node's split feature.
+//! These differences telescope, so the bias and the per-feature contributions add up exactly to the score. The
+//! explanation shown to an officer is therefore complete.
 //!
-//! A value that the model never saw takes the odds of all declarations, has no count, and sets the feature
-//! "never seen". A missing [`Input`] is not a value: a model that records its [`TrainingData`] was trained with inputs left out
-//! at random, and has branches for that; in any other, a split on what is missing is averaged over both ways. Either way, a feature
-//! that is missing contributes nothing.
+//! A category unseen in training gets the prior odds, has no count, and sets the "never seen" feature. A missing
+//! [`Input`] is handled differently. Models with [`TrainingData`] were trained with randomly dropped inputs and have
+//! branches for them. Other models average over both branches of a split on a missing feature. In both cases, the
+//! missing feature contributes zero.
 //!
-//! Training is elsewhere; this module only scores.
+//! This module does inference only.
 
 mod bytes;
 mod feature;
@@ -36,40 +37,40 @@ pub use training_data::{SIMULATED_CURRENCY, TrainingData};
 
 use training_data::Coverage;
 
-/// The latest version of the way of scoring; a model of a later one is refused. Models of version 1 record no [`TrainingData`].
+/// The latest scoring algorithm version. Newer models are rejected. Version 1 models have no [`TrainingData`].
 pub const ALGORITHM: u16 = 2;
 
-/// No walk through all trees may add up to more than this without signs, in milli-decibans. It keeps every sum far inside 32
-/// bits, however the walk goes.
+/// Limit on the sum of absolute contributions along any path through all trees, in milli-decibans. Keeps every sum well
+/// within 32 bits.
 pub const SUM_LIMIT: i64 = 1_000_000_000;
 
-/// Why parts do not make a model.
+/// The error returned when a model fails validation.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("not a risk model: {why}")]
 pub struct InvalidModel {
     why: String,
 }
 
-/// What a model is made of.
+/// The unvalidated parameters of a risk model.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ModelParts {
-    /// For people: what it was learned from.
+    /// Human-readable description of the training data.
     pub name: String,
-    /// What is known about values without order.
+    /// Statistics of the categorical fields.
     pub categories: Vec<CategoryTable>,
-    /// Usual prices.
+    /// Median unit prices.
     pub prices: Vec<PriceTable>,
-    /// What the trees ask about.
+    /// The features that the trees split on.
     pub features: Vec<Feature>,
-    /// Odds of fraud among everything that it was learned from, in milli-decibans: a score above it speaks for fraud.
+    /// Odds of fraud in the whole training set, in milli-decibans. A higher score is evidence of fraud.
     pub prior: i32,
-    /// The score before any tree, in milli-decibans of odds.
+    /// Base score, in milli-decibans of odds.
     pub bias: i32,
-    /// The trees.
+    /// The tree ensemble.
     pub trees: Vec<Tree>,
 }
 
-/// A model that was checked. Immutable; known by the digest of its canonical bytes.
+/// A validated, immutable risk model, identified by the digest of its canonical encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RiskModel {
     parts: ModelParts,
@@ -78,32 +79,32 @@ pub struct RiskModel {
     coverage: Vec<Coverage>,
 }
 
-/// How risky an item is, and why.
+/// An item's risk score and its breakdown by feature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Score {
-    /// Odds of fraud, in milli-decibans: the bias and all contributions.
+    /// Odds of fraud in milli-decibans: the bias plus all contributions.
     pub total: i32,
-    /// What every item starts with.
+    /// The base score common to all items.
     pub bias: i32,
-    /// What each feature adds, in the order of [`RiskModel::feature_names`].
+    /// Each feature's contribution, in the order of [`RiskModel::feature_names`].
     pub contributions: Vec<i32>,
 }
 
 impl Score {
-    /// Probability of fraud in millionths.
+    /// Returns the probability of fraud in parts per million.
     pub fn probability_ppm(&self) -> u32 {
         probability_ppm(self.total)
     }
 }
 
-/// The probability in millionths that odds in milli-decibans stand for.
+/// Converts odds in milli-decibans to a probability in parts per million.
 pub fn probability_ppm(odds: i32) -> u32 {
     let exponent = -f64::from(odds) / 10_000.0;
     libm::round(1_000_000.0 / (1.0 + libm::pow(10.0, exponent))) as u32
 }
 
 impl RiskModel {
-    /// Checks the parts: sizes, sorted tables, features whose tables are there, and trees that are trees.
+    /// Builds a model after validating size limits, table order, table indices and tree structure.
     pub fn new(parts: ModelParts) -> Result<Self, InvalidModel> {
         check(&parts).map_err(|why| InvalidModel { why })?;
         let names = parts
@@ -119,7 +120,7 @@ impl RiskModel {
         })
     }
 
-    /// Records the data that it was trained on, with inputs left out.
+    /// Attaches a summary of the training data, which also marks the model as trained with dropped inputs.
     pub fn trained_on(mut self, data: TrainingData) -> Result<Self, InvalidModel> {
         data.check(&self.parts)?;
         for (feature, range) in self.coverage.iter_mut().zip(&data.ranges) {
@@ -129,7 +130,7 @@ impl RiskModel {
         Ok(self)
     }
 
-    /// Records the currency of the prices that it was trained on, an ISO 4217 code.
+    /// Records the ISO 4217 currency of the training prices.
     pub fn priced_in(mut self, currency: &str) -> Result<Self, InvalidModel> {
         let data = self.training_data.take().ok_or_else(|| InvalidModel {
             why: "a model of algorithm 1 cannot record a currency; retrain it".to_owned(),
@@ -140,7 +141,7 @@ impl RiskModel {
         })
     }
 
-    /// Whether it records what it was trained on, which models of 0.2.0 do not.
+    /// Returns whether the model has a training data summary. Models from 0.2.0 do not.
     pub(crate) fn records_training(&self) -> bool {
         self.training_data.is_some()
     }
@@ -149,17 +150,17 @@ impl RiskModel {
         is_simulated_name(&self.parts.name)
     }
 
-    /// What it is made of.
+    /// Returns the model's parameters.
     pub fn parts(&self) -> &ModelParts {
         &self.parts
     }
 
-    /// What decisions name it by.
+    /// Returns the digest by which decisions refer to this model.
     pub fn digest(&self) -> Digest {
         Digest::of(&to_bytes(self))
     }
 
-    /// The features in words, in the order of a score's contributions.
+    /// Returns the features' display names, in the order of a score's contributions.
     pub fn feature_names(&self) -> &[String] {
         &self.names
     }
@@ -187,7 +188,7 @@ impl RiskModel {
         };
         let values: Vec<Option<i32>> = features.iter().zip(&self.coverage).map(value).collect();
         let mut contributions = contributions(trees, &values);
-        // Inputs were left out at random, so what the step into their branch is worth is noise.
+        // Training drops inputs at random, so the contribution of a missing-value branch is noise.
         for (contribution, coverage) in contributions.iter_mut().zip(&self.coverage) {
             if coverage.inputs.intersects(missing) {
                 *contribution = 0;
@@ -200,7 +201,7 @@ impl RiskModel {
         }
     }
 
-    /// What moved a score, in words: the `most` largest contributions of either sign, the largest first.
+    /// Returns up to `limit` non-zero contributions with their feature names, largest magnitude first.
     pub fn explain(&self, score: &Score, most: usize) -> Vec<(&str, i32)> {
         let mut terms: Vec<(&str, i32)> = self
             .names
@@ -215,7 +216,8 @@ impl RiskModel {
     }
 }
 
-/// What each feature adds in all trees. Averages need only the four basic operations, which round alike on every platform.
+/// Sums each feature's contribution over all trees. Averaging uses only basic arithmetic, which rounds identically on
+/// every platform.
 fn contributions(trees: &[Tree], values: &[Option<i32>]) -> Vec<i32> {
     if let Some(values) = values.iter().copied().collect::<Option<Vec<i32>>>() {
         let mut shares = vec![0; values.len()];

@@ -1,39 +1,39 @@
-//! What the model knows about single values: how often each was seen, and how often it was fraud.
+//! The risk model's lookup tables: counts, odds of fraud and median prices by category.
 
 use super::item::{DeclaredItem, Field};
 
-/// Stands for a number that is not there, such as the logarithm of a mass of zero. It lies below every number, so a split
-/// sends it to the left.
+/// Sentinel for a missing value, such as the logarithm of a zero mass. It is below every real value, so splits send it
+/// left.
 pub const MISSING: i32 = i32::MIN;
 
-/// What is known about one value of a category.
+/// Training statistics for one categorical value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Category {
     /// The value, or several values joined ([`DeclaredItem::key`]).
     pub key: String,
-    /// Smoothed odds of fraud among its declarations, in milli-decibans.
+    /// Smoothed odds of fraud among declarations with this key, in milli-decibans.
     pub odds: i32,
-    /// The same for critical fraud.
+    /// Like `odds`, for critical fraud.
     pub critical_odds: i32,
-    /// How many declarations had it.
+    /// Number of declarations with this key.
     pub count: u32,
 }
 
-/// What is known about the values of one field, or of several together.
+/// Training statistics for the values of a field or combination of fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CategoryTable {
-    /// Which fields make the key.
+    /// The fields that form the key.
     pub fields: Vec<Field>,
-    /// The odds of a value that is not in the table: those of all declarations, in milli-decibans.
+    /// Odds over all declarations in milli-decibans, used for keys missing from the table.
     pub prior: i32,
-    /// The same for critical fraud.
+    /// Like `prior`, for critical fraud.
     pub critical_prior: i32,
-    /// Sorted by key, each once.
+    /// Entries sorted by key, without duplicates.
     pub categories: Vec<Category>,
 }
 
 impl CategoryTable {
-    /// What is known about the value that an item has; nothing if it was never seen.
+    /// Returns the entry for an item's key, or `None` if the key was not seen in training.
     pub fn look_up(&self, item: &DeclaredItem) -> Option<&Category> {
         let key = item.key(&self.fields);
         let at = self
@@ -44,28 +44,28 @@ impl CategoryTable {
     }
 }
 
-/// The usual price of a kilogram for one key.
+/// The median unit price for one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UsualPrice {
     /// The value, or several values joined ([`DeclaredItem::key`]).
     pub key: String,
-    /// Median of [`log_unit_price`], milli-decibans.
+    /// Median of [`log_unit_price`], in milli-decibans.
     pub median: i32,
 }
 
-/// The usual price of a kilogram by the values of some fields.
+/// Median unit prices, keyed by a field or combination of fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PriceTable {
-    /// Which fields make the key.
+    /// The fields that form the key.
     pub fields: Vec<Field>,
-    /// For a key that is not in the table: the median of all declarations.
+    /// Median over all declarations, used for keys missing from the table.
     pub otherwise: i32,
-    /// Sorted by key, each once.
+    /// Entries sorted by key, without duplicates.
     pub prices: Vec<UsualPrice>,
 }
 
 impl PriceTable {
-    /// The usual price of such an item; nothing if too few were seen.
+    /// Returns the entry for an item's key, or `None` if the key was too rare in training.
     pub fn look_up(&self, item: &DeclaredItem) -> Option<&UsualPrice> {
         let key = item.key(&self.fields);
         let at = self
@@ -75,15 +75,15 @@ impl PriceTable {
         self.prices.get(at)
     }
 
-    /// The usual logarithm of the unit price for such an item, in milli-decibans.
+    /// Returns the median log unit price for an item's key in milli-decibans, falling back to the overall median.
     pub fn usual(&self, item: &DeclaredItem) -> i32 {
         self.look_up(item).map_or(self.otherwise, |price| price.median)
     }
 }
 
-/// 10,000 log10 of a quantity, rounded: one integer step is a quarter of a thousandth of the quantity. [`MISSING`] for zero.
+/// Returns `10,000 * log10(quantity)`, rounded, or [`MISSING`] for zero. One step is about 0.023 % of the quantity.
 ///
-/// The logarithm is that of `libm`, so every platform finds the same integer.
+/// Uses `libm`, so the result is identical on every platform.
 pub fn log_quantity(quantity: u64) -> i32 {
     if quantity == 0 {
         return MISSING;
@@ -91,7 +91,8 @@ pub fn log_quantity(quantity: u64) -> i32 {
     libm::round(10_000.0 * libm::log10(quantity as f64)) as i32
 }
 
-/// 10,000 log10 of the price of a gram in thousandths of the currency unit; [`MISSING`] without a price or a mass.
+/// Returns `10,000 * log10` of the price per gram in thousandths of the currency unit, or [`MISSING`] without a price
+/// or mass.
 pub fn log_unit_price(item: &DeclaredItem) -> i32 {
     match (log_quantity(item.price), log_quantity(item.net_mass_g)) {
         (MISSING, _) | (_, MISSING) => MISSING,

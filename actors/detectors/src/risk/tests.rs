@@ -1,4 +1,4 @@
-//! What a risk model promises, on models made by hand and at random.
+//! Tests risk model invariants on fixed and randomly generated models.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ fn split(value: i32, feature: u16, threshold: i32, left: u16, right: u16) -> Nod
     }
 }
 
-/// One table of origins, one of prices, three features, and one tree that asks twice on its longest way.
+/// Returns a model with an origin table, a price table, three features and one tree.
 fn parts() -> ModelParts {
     ModelParts {
         name: "by hand".to_owned(),
@@ -102,7 +102,7 @@ fn a_value_that_was_never_seen_takes_the_prior_and_says_so() {
 fn a_split_on_a_missing_input_is_averaged_over_both_ways() {
     let model = RiskModel::new(parts()).unwrap();
     assert_eq!(model.score(&item("XX", 0)).contributions, [-700, 1_100, 0]);
-    // Of the training rows 12/19 went left at the root, and 2/13 of those on to the price.
+    // 12/19 of the training rows went left at the root, and 2/13 of those reached the price split.
     assert_eq!(model.score(&item("", 2_000)).contributions, [0, 0, 24]);
     assert_eq!(model.score(&item("", 0)).total, -5_500);
 }
@@ -121,7 +121,7 @@ fn a_model_that_was_trained_with_inputs_left_out_takes_its_own_branch_for_them()
     assert_eq!(
         model.score(&item("", 2_000)).contributions,
         [0, 0, 0],
-        "it leads away from the price"
+        "the missing-value branch bypasses the price split"
     );
 }
 
@@ -183,7 +183,7 @@ fn a_model_for_another_way_of_scoring_is_refused() {
 #[test]
 fn a_list_that_claims_more_than_is_allowed_is_refused_before_it_is_read() {
     let mut bytes = to_bytes(&RiskModel::new(parts()).unwrap());
-    // Behind the magic bytes, the algorithm, the name and the odds comes the number of category tables.
+    // The category table count follows the magic bytes, algorithm, name and prior.
     bytes[23..27].copy_from_slice(&u32::MAX.to_be_bytes());
     let error = from_bytes::<RiskModel>(&bytes).unwrap_err();
     assert!(error.to_string().contains("at most 256 are allowed"), "{error}");

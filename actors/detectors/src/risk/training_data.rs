@@ -1,4 +1,4 @@
-//! What a model knows about its training data, and whether an item is like them.
+//! Summarises a model's training data and detects items that fall outside it.
 
 use super::input::{Input, Inputs};
 use super::item::{DeclaredItem, Field};
@@ -8,18 +8,18 @@ use super::{Feature, InvalidModel, ModelParts, RiskModel, Score};
 /// The currency of the simulator's prices.
 pub const SIMULATED_CURRENCY: &str = "EUR";
 
-/// A model of algorithm 1 records no ranges. Its training data are taken to reach this far beyond the outermost thresholds of its
-/// trees, in milli-decibans: a factor of ten.
+/// Algorithm 1 models record no feature ranges, so ranges are estimated as the outermost split thresholds plus this
+/// margin, in milli-decibans (a factor of ten).
 const BEYOND_THRESHOLDS: i32 = 10_000;
-/// With so many values that were seen only once, training has met enough new values to know what they mean.
+/// Minimum number of categories seen exactly once for the model to have learned how to score unseen categories.
 const SINGLETONS_LEAST: usize = 100;
 
-/// What a model records about its training data. Such a model was trained with inputs left out.
+/// A summary of a model's training data. Models that have one were trained with randomly dropped inputs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrainingData {
-    /// ISO 4217 code of the prices, if it is known.
+    /// ISO 4217 currency of the prices, if known.
     pub currency: Option<String>,
-    /// The least and the greatest value of each feature.
+    /// Minimum and maximum value of each feature.
     pub ranges: Vec<(i32, i32)>,
 }
 
@@ -37,16 +37,16 @@ impl TrainingData {
     }
 }
 
-/// What is worked out once for each feature.
+/// Precomputed dependencies and training coverage of one feature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Coverage {
-    /// The inputs that it is computed from.
+    /// The inputs that the feature depends on.
     pub(super) inputs: Inputs,
-    /// Whether it needs nothing else.
+    /// Whether a manifest alone is enough to compute the feature.
     in_manifest: bool,
-    /// Whether new values of its category table were common in training.
+    /// Whether unseen categories were common for the feature's table in training.
     open: bool,
-    /// Its least and greatest value in training.
+    /// Minimum and maximum value in training.
     pub(super) range: (i32, i32),
 }
 
@@ -89,7 +89,7 @@ fn is_open(table: &CategoryTable) -> bool {
 }
 
 impl RiskModel {
-    /// ISO 4217 code of the prices that it was trained on, if that is known.
+    /// Returns the ISO 4217 currency of the training prices, if known.
     pub fn currency(&self) -> Option<&str> {
         match &self.training_data {
             Some(data) => data.currency.as_deref(),
@@ -97,12 +97,12 @@ impl RiskModel {
         }
     }
 
-    /// Whether any feature is computed from an input.
+    /// Returns whether any feature depends on `input`.
     pub(crate) fn reads(&self, input: Input) -> bool {
         self.coverage.iter().any(|feature| feature.inputs.contains(input))
     }
 
-    /// Whether the value that an item states for an input lies within the training data.
+    /// Returns whether the training data covers the item's value for `input`.
     pub(crate) fn has_seen(&self, input: Input, item: &DeclaredItem) -> bool {
         let known = |field| self.table_of(field).is_none_or(|table| table.look_up(item).is_some());
         let in_range = |of_input: fn(&Feature) -> bool| {
@@ -125,14 +125,14 @@ impl RiskModel {
         }
     }
 
-    /// Whether new commodity codes were common in training. If not, goods that the model has never seen come from another trade
-    /// than the one that it knows.
+    /// Returns whether new commodity codes were common in training. If not, an unseen code indicates a different trade
+    /// from the one in the training data.
     pub(crate) fn expects_new_goods(&self) -> bool {
         self.table_of(Field::Hs6).is_none_or(is_open)
     }
 
-    /// Scores an item of a manifest. Unlike [`score`](Self::score), it averages over the features that a manifest cannot supply, and
-    /// over those for which the tables have nothing to compare the item with.
+    /// Scores a manifest item. Unlike [`score`](Self::score), averages over features that a manifest cannot supply or
+    /// that have no matching table entry.
     pub(crate) fn score_in_manifest(&self, item: &DeclaredItem) -> Score {
         self.score_with(item, |feature, coverage, known| {
             let table = feature.category_table().and_then(|at| known.get(usize::from(at)));
@@ -141,7 +141,7 @@ impl RiskModel {
         })
     }
 
-    /// False for a feature that compares the price with a usual one which its table does not have.
+    /// Returns false only if the feature needs a median price and its table has none for the item.
     fn has_usual_price(&self, feature: Feature, item: &DeclaredItem) -> bool {
         let table = feature
             .price_table()

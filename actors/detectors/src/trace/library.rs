@@ -1,9 +1,9 @@
-//! Ions that are looked for, with their reduced mobilities.
+//! The library of target ions and their reduced mobilities.
 //!
-//! Explosives: R. G. Ewing, D. A. Atkinson, G. A. Eiceman, G. J. Ewing, A critical review of ion mobility spectrometry for
-//! the detection of explosives, Talanta 54 (2001) 515. Narcotics: Z. Karpas, Forensic science applications of ion mobility
-//! spectrometry, Forensic Sci. Rev. 1 (1989) 103. Values of other authors differ by up to one percent with temperature, drift
-//! gas and calibrant, so they only stand in for substances that a device has not calibrated.
+//! Explosives: R. G. Ewing, D. A. Atkinson, G. A. Eiceman, G. J. Ewing, A critical review of ion mobility spectrometry
+//! for the detection of explosives, Talanta 54 (2001) 515. Narcotics: Z. Karpas, Forensic science applications of ion
+//! mobility spectrometry, Forensic Sci. Rev. 1 (1989) 103. Published values vary by up to one percent with temperature,
+//! drift gas and calibrant, so they are only a fallback for substances that a device has not calibrated.
 
 use std::borrow::Cow;
 
@@ -12,20 +12,20 @@ use portcullis_domain::reading::{CalibratedIon, Polarity};
 
 use super::spectrum::MOBILITIES;
 
-/// One ion.
+/// A target ion.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Ion {
     pub(super) substance: Cow<'static, str>,
     pub(super) family: ThreatFamily,
     pub(super) polarity: Polarity,
-    /// cm²/(V s).
+    /// In cm²/(V s).
     pub(super) reduced_mobility: f64,
-    /// The device measured that mobility itself.
+    /// Whether the mobility was measured on the device, as opposed to published.
     pub(super) calibrated: bool,
 }
 
 impl Ion {
-    /// An ion of a device's calibration, or why it cannot be used.
+    /// Converts an entry of a device's calibration. The error explains why the entry is unusable.
     pub(super) fn calibrated(ion: &CalibratedIon, polarity: Polarity) -> Result<Self, &'static str> {
         let mobility = Some(f64::from(ion.reduced_mobility) / 1e4).filter(|mobility| MOBILITIES.contains(mobility));
         Ok(Self {
@@ -37,14 +37,14 @@ impl Ion {
         })
     }
 
-    /// Whether it is that ion under another calibration, which may differ by 3 %.
+    /// Returns whether both are the same ion, allowing a 3 % difference between calibrations.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.polarity == other.polarity
             && (self.is_named_by(&other.substance) || other.is_named_by(&self.substance))
             && (self.reduced_mobility / other.reduced_mobility - 1.0).abs() <= 0.03
     }
 
-    /// Whether a vendor's name, such as `RDX-Cl`, means its substance.
+    /// Returns whether a vendor's name, such as `RDX-Cl`, refers to this ion's substance.
     pub(super) fn is_named_by(&self, name: &str) -> bool {
         let is_abbreviated = self.substance == "nitroglycerin" && name.eq_ignore_ascii_case("ng");
         is_abbreviated || name.to_lowercase().contains(&self.substance.to_lowercase())
@@ -82,7 +82,7 @@ pub(super) const IONS: [Ion; 7] = [
     narcotic("methamphetamine", 1.633),
 ];
 
-/// Names and parts of names that vendors give to alarms, in small letters.
+/// Lower-case substrings of vendors' alarm names.
 const NARCOTICS: [&str; 15] = [
     "cocaine",
     "heroin",
@@ -119,7 +119,7 @@ const EXPLOSIVES: [&str; 16] = [
     "explosive",
 ];
 
-/// The family of a substance as a vendor calls it; none if the name says nothing.
+/// Returns the threat family for a vendor's substance name, or `None` if the name is not recognised.
 pub(super) fn family_of(substance: &str) -> Option<ThreatFamily> {
     let name = substance.to_lowercase();
     let is_in = |names: &[&str]| names.iter().any(|known| name.contains(known));

@@ -1,20 +1,21 @@
-//! Ion mobility spectra of swabs to weights for explosives and narcotics.
+//! Converts ion mobility spectra of swabs into weights of evidence for explosives and narcotics.
 //!
-//! # What is compared
-//! Somebody who packs explosives or narcotics leaves traces on the outside of a container, or does not; honest containers
-//! carry traces too, from hands, pallets and neighbours, and other substances have ions of nearly the same mobility. So a peak
-//! is compared with three ways to come about: the substance with a threat, the substance without one, and something else
-//! anywhere near. What tells them apart is how well the mobility fits; a high peak says no more than a clear one.
+//! # Hypotheses
+//! Packing explosives or narcotics may leave traces on the outside of a container. Compliant containers also pick up
+//! traces from hands, pallets and neighbouring cargo, and other substances have ions of nearly the same mobility. A
+//! peak therefore has three possible explanations: the substance with a threat, the substance without one, or an
+//! interferent of similar mobility. The weight depends on how closely the mobility matches. Once a peak is significant,
+//! its height adds nothing.
 //!
-//! The shares in `weigh` are assumptions, not measurements: no published figures for swabs of containers are known here.
+//! The probabilities in `weigh` are assumptions: we know of no published measurements for container swabs.
 //!
-//! # Seeing
-//! Without a calibrant, drift times mean nothing: such a spectrum did not see. A blank that shows the same substance explains
-//! it. An instrument that sends alarms alone gives a degraded view, whatever it alarms about, and so does one that looks for
-//! ions of one sign only.
+//! # Data quality
+//! A spectrum without a calibrant is unusable, because its drift times cannot be scaled. A peak is discounted if the
+//! preceding blank shows the same substance. The result is degraded if the instrument sends only alarms, for any
+//! substance, or analyses only one ion polarity.
 //!
-//! Mobilities come from the device's own calibration. Without one, published values stand in: a peak near them has little
-//! weight and is no `SUBSTANCE_FOUND`.
+//! Mobilities come from the device's own calibration, with published values as a fallback. A peak near a published
+//! value has little weight and does not raise `SUBSTANCE_FOUND`.
 
 mod library;
 mod spectrum;
@@ -31,47 +32,47 @@ use spectrum::{Peak, Scaled, Unusable};
 /// Name and version of this interpreter.
 pub const VERSION: &str = "trace-ims/2";
 
-/// Analyses of one pass that are taken in; later ones are left out.
+/// Maximum number of analyses per pass. Later ones are ignored.
 pub const ANALYSES_MAX: usize = 64;
 
-/// A peak counts if it stands out by so many times the noise.
+/// Minimum signal-to-noise ratio of a peak.
 const SIGNIFICANCE: f64 = 5.0;
-/// A blank explains a peak of up to so many times its own height.
+/// A sample peak up to this multiple of the blank's peak is attributed to carry-over.
 const BLANK_EXPLAINS: f64 = 3.0;
 
-/// What a blank showed.
+/// Instrument contamination detected on a blank.
 #[derive(Debug, Clone, PartialEq)]
 struct Carried {
     ion: Ion,
     height: f64,
 }
 
-/// Interprets the analyses of a container as they come.
+/// Incrementally interprets the swab analyses of one container.
 #[derive(Debug, Clone, Default)]
 pub struct TraceInterpreter {
     analyses: usize,
-    /// Ions of which sign a usable blank was analysed for.
+    /// Polarities with a usable blank.
     blanks: Vec<Polarity>,
     carried: Vec<Carried>,
-    /// Ions of which sign a swab of the container was analysed for.
+    /// Polarities with a sample spectrum, usable or not.
     analysed: Vec<Polarity>,
-    /// The same, of usable spectra.
+    /// Polarities with a usable sample spectrum.
     seen: Vec<Polarity>,
     alarms: bool,
     log_ratios: [Option<f64>; 6],
     degraded: bool,
     findings: Vec<Finding>,
-    /// No analysis follows.
+    /// Set by `finish`.
     ended: bool,
 }
 
 impl TraceInterpreter {
-    /// Nothing seen yet.
+    /// Creates an interpreter with no analyses.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Takes an analysis in. Blanks count for the swabs that come after them.
+    /// Adds an analysis. A blank applies to the swabs that follow it.
     pub fn push(&mut self, analysis: &IonMobility) {
         if self.analyses >= ANALYSES_MAX {
             return;
@@ -107,7 +108,7 @@ impl TraceInterpreter {
         }
     }
 
-    /// The device's calibrated ions, and the library's for the substances that it lacks.
+    /// Returns the device's calibrated ions, plus library ions for any uncalibrated substances.
     fn ions(&mut self, spectrum: &DriftSpectrum, polarity: Polarity) -> Vec<Ion> {
         let mut ions = Vec::new();
         for stated in spectrum.calibration.iter().take(CALIBRATED_IONS_MAX) {
@@ -134,7 +135,7 @@ impl TraceInterpreter {
 
     fn take_blank(&mut self, scaled: &Scaled<'_>, ions: &[Ion], polarity: Polarity) {
         self.blanks.push(polarity);
-        // The latest blank is the state of the instrument.
+        // Only the latest blank reflects the instrument's current state.
         self.carried.retain(|carried| carried.ion.polarity != polarity);
         for ion in ions {
             let peaks = scaled.peaks(ion.reduced_mobility, SIGNIFICANCE).unwrap_or_default();
@@ -191,7 +192,8 @@ impl TraceInterpreter {
                 ion.substance, peak.height, carried.height
             );
             self.note(FindingCode::BlankContaminated, &ion.substance, detail);
-            // It may be there all the same: that other ions of the family are not must not speak against it.
+            // The substance may still be present, so the absence of the family's other ions must not yield a negative
+            // weight.
             self.take_ratio(ion.family, 0.0);
             return;
         }
@@ -225,7 +227,8 @@ impl TraceInterpreter {
         }
     }
 
-    /// Substances and swabs of a family share hands and instrument, so the greatest ratio counts and not the sum.
+    /// Keeps the highest ratio per family instead of the sum, because substances and swabs share contamination sources
+    /// and one instrument.
     fn take_ratio(&mut self, family: ThreatFamily, ratio: f64) {
         let slot = &mut self.log_ratios[family.index()];
         *slot = Some(slot.map_or(ratio, |known| known.max(ratio)));
@@ -239,12 +242,12 @@ impl TraceInterpreter {
         }
     }
 
-    /// No analysis follows: what was not analysed by now is missing.
+    /// Marks the end of input. A polarity not analysed by now is reported as missing.
     pub fn finish(&mut self) {
         self.ended = true;
     }
 
-    /// What everything so far weighs.
+    /// Returns the interpretation of all analyses so far.
     pub fn interpret(&self) -> Interpretation {
         let mut findings = self.findings.clone();
         let one_sign = self.seen.len() == 1;

@@ -1,72 +1,73 @@
-//! A drift spectrum with its own noise and its own scale of mobility, and the peaks in it.
+//! Noise estimation, mobility calibration and peak detection for drift spectra.
 //!
-//! In one spectrum, field, pressure and temperature are the same for all ions, so reduced mobility times drift time is a
-//! constant (E. A. Mason and E. W. McDaniel, Transport Properties of Ions in Gases, 1988). The calibrant gives it, whatever
-//! the weather does to all drift times together.
+//! Within one spectrum, all ions share the same field, pressure and temperature, so reduced mobility times drift time
+//! is constant (E. A. Mason and E. W. McDaniel, Transport Properties of Ions in Gases, 1988). The calibrant determines
+//! this constant, which compensates for ambient conditions.
 
 use portcullis_domain::reading::{DRIFT_POINTS_MAX, DriftSpectrum};
 
-/// Fewer points are no spectrum.
+/// Minimum number of points in a spectrum.
 const POINTS_MIN: usize = 64;
-/// No drift tube takes longer, nanoseconds.
+/// Upper bound on the drift time of any drift tube.
 const DRIFT_MAX_NS: f64 = 1e9;
-/// The calibrant is looked for this far from where it is expected, relative: pressure and temperature move it by less.
+/// Relative search range around the calibrant's expected drift time. Pressure and temperature cause smaller shifts.
 const CALIBRANT_WITHIN: f64 = 0.06;
-/// Its peak must stand out by so many times the noise.
+/// Minimum signal-to-noise ratio of the calibrant's peak.
 const CALIBRANT_SNR: f64 = 10.0;
-/// Drift time over full width at half maximum of any drift tube in use.
+/// Plausible range of drift time divided by full width at half maximum (FWHM).
 const RESOLVING_POWER: std::ops::RangeInclusive<f64> = 10.0..=250.0;
-/// A normal peak: full width at half maximum over standard deviation.
+/// Ratio of FWHM to standard deviation for a Gaussian peak.
 const FWHM: f64 = 2.354_82;
-/// Peaks are looked for this far to each side of an ion, relative, in steps.
+/// Relative search range on each side of an ion's mobility, covered in `SEARCH_STEPS` steps.
 pub(super) const AROUND: f64 = 0.04;
 const STEPS: i32 = 54;
-/// Reduced mobilities that a calibration may state, cm²/(V s).
+/// Valid reduced mobilities in a calibration, in cm²/(V s).
 pub(super) const MOBILITIES: std::ops::RangeInclusive<f64> = 0.3..=4.0;
-/// No ion in air has a higher reduced mobility, so the spectrum before its drift time is noise.
+/// Upper bound on reduced mobility in air. The spectrum before the corresponding drift time contains only noise.
 const FASTEST_ION: f64 = 3.2;
-/// The gate's switching disturbs this first share of that stretch.
+/// Initial fraction of the noise-only region that is disturbed by gate switching.
 const GATE_TRANSIENT: f64 = 0.1;
-/// The peak filter reaches so many standard deviations to each side.
+/// Half-width of the peak filter, in standard deviations.
 const REACH: f64 = 3.5;
-/// Fewer outputs of the filter do not tell its noise.
+/// Minimum number of filter outputs for a noise estimate.
 const NOISE_SAMPLES_MIN: usize = 12;
 
-/// Why nothing can be said.
+/// The reason a spectrum cannot be interpreted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Unusable {
-    /// Not a spectrum, for this reason.
+    /// The spectrum is malformed.
     Spectrum(String),
-    /// The calibrant was not found, for this reason.
+    /// The calibrant was not found.
     Calibrant(String),
 }
 
 /// A peak near an ion.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Peak {
-    /// Mobility over that of the ion, less one.
+    /// Relative deviation from the ion's mobility.
     pub(super) off: f64,
-    /// Height, units of the instrument.
+    /// In instrument units.
     pub(super) height: f64,
-    /// Height over its standard deviation.
+    /// Height divided by its standard deviation.
     pub(super) significance: f64,
-    /// It reaches the limit of the instrument.
+    /// Whether the peak reaches the instrument's full scale.
     pub(super) saturated: bool,
 }
 
-/// A spectrum with its scale.
+/// A spectrum with its mobility scale and noise estimate.
 #[derive(Debug, Clone)]
 pub(super) struct Scaled<'a> {
     spectrum: &'a DriftSpectrum,
-    /// Standard deviation of one point if the noise is white, units of the instrument. A lower bound on a smoothed spectrum.
+    /// Standard deviation of one point in instrument units, assuming white noise. A lower bound if the spectrum is
+    /// smoothed.
     noise: f64,
-    /// Reduced mobility times drift time, cm²/(V s) x ns.
+    /// Reduced mobility times drift time, in cm²/(V s) x ns.
     constant: f64,
     resolving_power: f64,
 }
 
 impl<'a> Scaled<'a> {
-    /// Finds noise, calibrant and width of peaks.
+    /// Validates the spectrum, estimates its noise, and derives the scale and peak width from the calibrant.
     pub(super) fn of(spectrum: &'a DriftSpectrum) -> Result<Self, Unusable> {
         let points = &spectrum.intensities;
         if !(POINTS_MIN..=DRIFT_POINTS_MAX).contains(&points.len()) {
@@ -120,7 +121,7 @@ impl<'a> Scaled<'a> {
         self.spectrum.start_ns as f64 + f64::from(self.spectrum.step_ns) * point as f64
     }
 
-    /// The points from one drift time to another.
+    /// Returns the indices of the points between two drift times.
     fn between(&self, from: f64, to: f64) -> std::ops::Range<usize> {
         let point = |time: f64| {
             let at = ((time - self.spectrum.start_ns as f64) / f64::from(self.spectrum.step_ns)).ceil();
@@ -130,7 +131,7 @@ impl<'a> Scaled<'a> {
         from..point(to).max(from)
     }
 
-    /// Drift time and full width at half maximum of the highest peak near a drift time.
+    /// Returns the drift time and FWHM of the highest peak near the `expected` drift time.
     fn highest(&self, expected: f64) -> Result<(f64, f64), String> {
         let range = self.between(expected * (1.0 - CALIBRANT_WITHIN), expected * (1.0 + CALIBRANT_WITHIN));
         let points = &self.spectrum.intensities;
@@ -162,8 +163,8 @@ impl<'a> Scaled<'a> {
         Ok((time, width))
     }
 
-    /// The peaks near an ion of this reduced mobility that stand out by so many times the noise; none if its place is
-    /// not within the spectrum.
+    /// Returns the peaks near `mobility` that reach `significance`, or `None` if the spectrum does not cover the search
+    /// range.
     pub(super) fn peaks(&self, mobility: f64, significance: f64) -> Option<Vec<Peak>> {
         let inside = self.between(
             self.constant / mobility * (1.0 - AROUND),
@@ -185,8 +186,9 @@ impl<'a> Scaled<'a> {
         Some(found)
     }
 
-    /// The noise after the peak filter of an ion, as the white noise that would equal it. Instruments smooth their spectra, so
-    /// it is measured by running that filter where no ion arrives, or over the whole of a spectrum that lacks that stretch.
+    /// Returns the equivalent white noise at the output of an ion's peak filter. Instruments smooth their spectra, so
+    /// the noise is measured by running the filter over the noise-only region, or over the whole spectrum if that
+    /// region is too short.
     fn filtered_noise(&self, mobility: f64) -> f64 {
         let sigma = self.constant / mobility / self.resolving_power / FWHM;
         let points = self.spectrum.intensities.len();
@@ -206,11 +208,12 @@ impl<'a> Scaled<'a> {
         let Some(median) = samples.get(samples.len() / 2).copied() else {
             return self.noise;
         };
-        // Beyond five standard deviations, by the median, it is a peak or a spike.
+        // Discard peaks and spikes: samples beyond five standard deviations, estimated from the median.
         samples.retain(|one| *one <= 5.0 * 1.4826 * median);
         let count = samples.len() as f64;
         let deviation = (samples.iter().map(|one| one * one).sum::<f64>() / count).sqrt();
-        // An estimated deviation widens the threshold z = 5 to Student's, about 1 + (z² + 1) / 4n; every second output is independent.
+        // The deviation is only an estimate, so widen the threshold z = 5 to Student's t, by a factor of about 1 +
+        // (z² + 1) / 4n. Only every second output is independent.
         (deviation * (1.0 + 13.0 / count)).max(self.noise)
     }
 
@@ -220,14 +223,14 @@ impl<'a> Scaled<'a> {
         Some(Peak { off, ..peak })
     }
 
-    /// Least squares of a normal peak of known place and width over a straight baseline.
+    /// Fits a Gaussian peak of known position and width over a linear baseline by least squares.
     fn filter(&self, centre: f64, sigma: f64, noise: f64) -> Option<Peak> {
         let range = self.between(centre - REACH * sigma, centre + REACH * sigma);
         if range.len() < 6 {
             return None;
         }
         let points = &self.spectrum.intensities[range.clone()];
-        // Gram-Schmidt: what of the peak a straight line cannot make.
+        // Gram-Schmidt: project the linear baseline out of the peak shape.
         let count = range.len() as f64;
         let along: Vec<f64> = range.map(|at| (self.time(at) - centre) / sigma).collect();
         let shape: Vec<f64> = along.iter().map(|along| (-0.5 * along.powi(2)).exp()).collect();
@@ -259,8 +262,8 @@ impl<'a> Scaled<'a> {
     }
 }
 
-/// Noise of a point: the median absolute difference of neighbours, which peaks hardly touch, as of a normal distribution.
-/// Never less than what rounding to whole units makes.
+/// Estimates the Gaussian noise per point from the median absolute difference of neighbours, which is robust to peaks.
+/// The result is at least the quantisation noise.
 fn noise(points: &[u32]) -> f64 {
     let mut differences: Vec<u32> = points.windows(2).map(|pair| pair[0].abs_diff(pair[1])).collect();
     let middle = differences.len() / 2;

@@ -6,7 +6,7 @@ use super::*;
 const STEP_NS: u32 = 20_000;
 const EXPECTED_NS: u64 = 12_000_000;
 
-/// Peaks (reduced mobility, height) over a falling baseline; all drift times are `stretch` times as long as usual.
+/// Builds a spectrum with `peaks` (reduced mobility, height) over a falling baseline. `stretch` scales all drift times.
 fn spectrum(calibrant: (&str, f64), peaks: &[(f64, f64)], stretch: f64) -> DriftSpectrum {
     let constant = calibrant.1 * EXPECTED_NS as f64 * stretch;
     let mut intensities = Vec::new();
@@ -18,7 +18,7 @@ fn spectrum(calibrant: (&str, f64), peaks: &[(f64, f64)], stretch: f64) -> Drift
             let sigma = centre / 40.0 / 2.354_82;
             value += height * (-0.5 * ((time - centre) / sigma).powi(2)).exp();
         }
-        // A little noise that is always the same.
+        // Add a little deterministic noise.
         value += f64::from(point * 7_919 % 13) - 6.0;
         intensities.push(value.round() as u32);
     }
@@ -70,7 +70,7 @@ fn interpret(analyses: &[IonMobility]) -> Interpretation {
     interpreter.interpret()
 }
 
-/// Blanks and swabs of both signs.
+/// Returns a blank and a sample analysis for each polarity.
 fn swabs(positive: &[(f64, f64)], negative: &[(f64, f64)], stretch: f64) -> Vec<IonMobility> {
     use SwabPurpose::{Blank, Sample};
     vec![
@@ -140,14 +140,14 @@ fn a_dirty_blank_is_no_alarm() {
     assert_eq!(
         result.weights.of(ThreatFamily::Narcotics),
         0,
-        "cocaine may be there; that heroin is not must not hide it"
+        "cocaine may be present, so the absence of heroin must not lower the weight"
     );
     assert_eq!(result.ability, Ability::Degraded);
     assert!(result.weights.of(ThreatFamily::Narcotics) <= 0, "{result:?}");
-    // Ten times what the blank shows did not come from the instrument.
+    // A peak ten times higher than the blank's is not carry-over.
     analyses[2] = analysis(SwabPurpose::Sample, Polarity::Positive, &[(1.161, 5_000.0)], 1.0);
     assert!(interpret(&analyses).weights.of(ThreatFamily::Narcotics) > 12_000);
-    // And a clean blank after it is what counts then.
+    // A later clean blank supersedes the contaminated one.
     analyses[2] = analysis(SwabPurpose::Sample, Polarity::Positive, &[(1.161, 600.0)], 1.0);
     analyses.insert(1, analysis(SwabPurpose::Blank, Polarity::Positive, &[], 1.0));
     assert!(interpret(&analyses).weights.of(ThreatFamily::Narcotics) > 12_000);
@@ -232,7 +232,7 @@ fn that_a_sign_is_missing_is_known_once_the_last_swab_was_analysed() {
         one.findings[0].detail,
         "positive ions only: explosives were not tested for"
     );
-    // Both were analysed, and one cannot be used: that is what is said.
+    // A polarity with an unusable spectrum is reported as unusable, not as missing.
     let mut uncalibrated = analyses;
     uncalibrated[3].spectrum.as_mut().unwrap().calibrant = None;
     let half = ended(&uncalibrated);
@@ -403,7 +403,7 @@ proptest! {
         let mut analyses = swabs(&[], &[], 1.0);
         for analysis in &mut analyses {
             for point in &mut analysis.spectrum.as_mut().unwrap().intensities {
-                // Sums of four uniform values (xorshift, Marsaglia 2003): near enough to normal.
+                // The sum of four uniform values (xorshift, Marsaglia 2003) is approximately normal.
                 let mut sum = 0;
                 for _ in 0..4 {
                     state ^= state << 13;

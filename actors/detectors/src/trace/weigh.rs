@@ -1,4 +1,4 @@
-//! What a peak, no peak, and an alarm of the instrument weigh.
+//! Likelihood ratios for a peak, an absent peak and an instrument alarm.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::reading::TraceAlarm;
@@ -6,30 +6,30 @@ use portcullis_domain::reading::TraceAlarm;
 use super::library::{IONS, Ion};
 use super::spectrum::{AROUND, Peak};
 
-/// How well an instrument repeats its own calibration, standard deviation, relative. Detection windows of
-/// +-0.003 to 0.005 cm²/(V s) held over months for mobilities of 1.0 to 1.6: J. R. Verkouteren and J. L. Staymates,
-/// Forensic Sci. Int. 206 (2011) 190. Half of such a window is taken as one deviation.
+/// Relative standard deviation of a mobility around the instrument's own calibration. Detection windows of +-0.003 to
+/// 0.005 cm²/(V s) were stable for months at mobilities of 1.0 to 1.6: J. R. Verkouteren and J. L. Staymates, Forensic
+/// Sci. Int. 206 (2011) 190. Half of such a window is taken as one standard deviation.
 const AGREEMENT: f64 = 0.002;
-/// The same for published mobilities, which vary with temperature, drift gas and calibrant.
+/// Relative standard deviation around a published mobility, which varies with temperature, drift gas and calibrant.
 const AGREEMENT_UNCALIBRATED: f64 = 0.01;
-/// The share of its log-likelihood ratio that an uncalibrated ion keeps, which leaves less than 3 dB. An assumption: so wide a
-/// window holds harmless ions in many real samples.
+/// Assumed discount on an uncalibrated ion's log-likelihood ratio, leaving less than 3 dB. Its wide window contains
+/// harmless ions in many real samples.
 const UNCALIBRATED_SHARE: f64 = 0.2;
-/// A peak further away than this, in deviations, is another substance.
+/// Maximum distance of a matching peak, in standard deviations.
 const FITS: f64 = 3.0;
-/// Of threats, those that leave enough on the outside for a swab to find. An assumption.
+/// Assumed share of threats that leave a detectable trace on the outside.
 const LEAVES_TRACE: f64 = 0.5;
-/// Of honest containers, those that carry a substance all the same: by family. Assumptions; narcotics are on hands and
-/// banknotes everywhere, explosives hardly.
+/// Assumed share of compliant containers with traces, by family. Narcotics are common on hands and banknotes, whereas
+/// explosives are rare.
 const CARRIES_NARCOTICS: f64 = 0.01;
 const CARRIES_EXPLOSIVES: f64 = 0.005;
-/// Of all swabs, those with another ion near a given one, without and with a blank. Assumptions.
+/// Assumed share of swabs with an interfering ion near the target, with and without a preceding blank.
 const OTHER_ION: f64 = 0.02;
 const OTHER_ION_UNKNOWN: f64 = 0.06;
-/// True and false alarms of an instrument that does not state them. Assumptions.
+/// Assumed alarm rates of an instrument that does not report its own.
 const TRUE_ALARMS: f64 = 0.8;
 const FALSE_ALARMS: f64 = 0.02;
-/// No instrument is believed to be better than this.
+/// Lower reported rates are not credible.
 const FALSE_ALARMS_MIN: f64 = 0.000_5;
 
 fn carries(family: ThreatFamily) -> f64 {
@@ -51,18 +51,18 @@ fn trust(ion: &Ion) -> f64 {
     if ion.calibrated { 1.0 } else { UNCALIBRATED_SHARE }
 }
 
-/// Whether a peak can be the ion that it is near.
+/// Returns whether a peak's mobility matches the ion's.
 pub(super) fn fits(ion: &Ion, peak: &Peak) -> bool {
     peak.off.abs() <= FITS * agreement(ion)
 }
 
-/// Natural-log likelihood ratio of a family if none of an ion's peaks was found.
+/// Returns the natural-log likelihood ratio for an ion's family if no peak was found.
 pub(super) fn nothing_found(ion: &Ion) -> f64 {
     trust(ion) * ((1.0 - LEAVES_TRACE) / (1.0 - carries(ion.family))).ln()
 }
 
-/// Natural-log likelihood ratio of a family for a peak near one of its ions, of which each is as likely as the others.
-/// `clean` says that a blank was analysed before.
+/// Returns the natural-log likelihood ratio for an ion's family given a nearby peak, treating the family's ions as
+/// equally likely. `has_blank` is true if a blank was analysed first.
 pub(super) fn peak_found(ion: &Ion, peak: &Peak, clean: bool) -> f64 {
     let (family, deviations) = (ion.family, peak.off / agreement(ion));
     let ions = IONS.iter().filter(|ion| ion.family == family).count().max(1);
@@ -72,11 +72,11 @@ pub(super) fn peak_found(ion: &Ion, peak: &Peak, clean: bool) -> f64 {
     trust(ion) * ((LEAVES_TRACE * as_ion + (1.0 - LEAVES_TRACE) * honest) / honest).ln()
 }
 
-/// Natural-log likelihood ratio of a family for an alarm with the rates that the instrument states, or the usual ones.
+/// Returns the natural-log likelihood ratio of an alarm, using the instrument's reported rates or the defaults.
 pub(super) fn alarm_raised(family: ThreatFamily, alarm: &TraceAlarm) -> f64 {
     let stated = |ppm: Option<u32>, usual: f64| ppm.map_or(usual, |ppm| f64::from(ppm) / 1e6);
     let false_alarms = stated(alarm.false_alarm_ppm, FALSE_ALARMS).clamp(FALSE_ALARMS_MIN, 1.0);
-    // An instrument that alarms less with the substance than without it says nothing, rather than the opposite.
+    // A true alarm rate below the false alarm rate yields no evidence rather than negative evidence.
     let true_alarms = stated(alarm.true_alarm_ppm, TRUE_ALARMS).clamp(false_alarms, 1.0);
     let with = |share: f64| share * true_alarms + (1.0 - share) * false_alarms;
     (with(LEAVES_TRACE) / with(carries(family))).ln()

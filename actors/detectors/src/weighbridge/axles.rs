@@ -1,39 +1,39 @@
-//! What the single axles say: whether they can be believed, whether one is overloaded, where the load lies.
+//! Per-axle analysis: consistency checks, overload detection and load position.
 
 use portcullis_domain::reading::Weighing;
 
 use super::scale::{AXLE_OVER_GROSS, Tare, relative_sigma, sigma_kg, speed_kmh};
 
-/// Scales round each axle; so far a value may be off by that, kilograms.
+/// Maximum rounding error of one axle load.
 const ROUNDING_KG: f64 = 10.0;
-/// A deviation of so many sigma is no chance.
+/// Significance threshold, in standard deviations.
 const SIGMAS: f64 = 3.0;
 
-/// Whether the axles can be used, and if not, why.
+/// The result of validating a weighing's axle loads.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Axles {
-    /// The scale sends none.
+    /// The scale reports no axle loads.
     None,
-    /// They fit together.
+    /// The axle loads add up to the gross mass.
     Sound(Sound),
-    /// One weighs nothing, or all weigh exactly the same.
+    /// An axle reports zero, or all report exactly the same load.
     Silent(String),
-    /// Their sum is not the mass of the vehicle; by so much, kilograms.
+    /// The sum of the axle loads minus the gross mass, in kilograms.
     Differ(f64),
 }
 
-/// Axles that fit together.
+/// Validated axle loads.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Sound {
     axles_kg: Vec<f64>,
-    /// Axles of the tractor; none if the number of axles does not tell.
+    /// Number of tractor axles, if it can be inferred from the total count.
     tractor: Option<usize>,
-    /// Standard deviation of an axle, as a share.
+    /// Relative standard deviation of an axle load.
     sigma: f64,
 }
 
 impl Axles {
-    /// Looks at the axles of a weighing.
+    /// Validates the axle loads of a weighing.
     pub(super) fn of(weighing: &Weighing) -> Self {
         let axles_kg: Vec<f64> = weighing.axles_kg.iter().map(|kg| f64::from(*kg)).collect();
         if axles_kg.is_empty() {
@@ -45,7 +45,7 @@ impl Axles {
                 at + 1
             ));
         }
-        // Three or more that agree to the kilogram are one value repeated.
+        // Three or more identical loads indicate a repeated value, not measurements.
         if axles_kg.len() >= 3 && axles_kg.windows(2).all(|pair| pair.first() == pair.last()) {
             return Self::Silent(format!("all {} axles weigh exactly the same", axles_kg.len()));
         }
@@ -57,7 +57,7 @@ impl Axles {
         if off.abs() > allowed {
             return Self::Differ(off);
         }
-        // A scale for containers sees a tractor and a semi-trailer: two and two, two and three, three and three axles.
+        // Container trucks are a tractor plus a semi-trailer, with 2+2, 2+3 or 3+3 axles.
         let tractor = match axles_kg.len() {
             4 | 5 => Some(2),
             6 => Some(3),
@@ -71,17 +71,16 @@ impl Axles {
     }
 }
 
-/// Most that a driven axle may carry in the European Union, kilograms (Directive 96/53/EC, annex I, 3.4); others may carry less.
+/// EU load limit for a driven axle (Directive 96/53/EC, annex I, 3.4). Other axles have lower limits.
 const SINGLE_MAX_KG: f64 = 11_500.0;
-/// Most that two and three axles of a semi-trailer together may carry at any distance, kilograms (annex I, 3.2 and 3.3).
+/// Highest limits for a semi-trailer's two- and three-axle groups, at any axle spacing (annex I, 3.2 and 3.3).
 const TANDEM_MAX_KG: f64 = 20_000.0;
 const TRIPLE_MAX_KG: f64 = 24_000.0;
-/// Most of whole road trains with a container, kilograms (annex I, 2.2): two axles and two; two and three in intermodal
-/// transport; three and three in intermodal transport.
+/// Gross mass limits by axle count (annex I, 2.2): 2+2 axles, then 2+3 and 3+3 in intermodal transport.
 const TRAINS_MAX_KG: [(usize, f64); 3] = [(4, 38_000.0), (5, 42_000.0), (6, 44_000.0)];
 
 impl Sound {
-    /// What is above its legal limit beyond the error of the scale, for the officer.
+    /// Returns a message for the officer if a legal limit is exceeded by more than the scale's error.
     pub(super) fn overloaded(&self) -> Option<String> {
         let beyond = |kg: f64, limit: f64, axles: f64| kg * (1.0 - SIGMAS * self.sigma / axles.sqrt()) > limit;
         if let Some((at, kg)) = self
@@ -109,19 +108,19 @@ impl Sound {
             .then(|| format!("a vehicle of {count} axles weighs {gross:.0} kg; the limit is {limit:.0} kg"))
     }
 
-    /// What the axles of the trailer carry, kilograms, and how many they are.
+    /// Returns the trailer axles' total load in kilograms, and their count.
     fn trailer(&self) -> Option<(f64, usize)> {
         let trailer = self.axles_kg.get(self.tractor?..)?;
         Some((trailer.iter().sum(), trailer.len()))
     }
 
-    /// How far behind the middle of the container the centre of mass of the goods lies, for goods of this mass.
+    /// Estimates how far the goods' centre of mass lies behind the middle of the container.
     ///
-    /// The load stands on two supports, king pin and trailer axles, so what the trailer axles carry says where it lies.
-    /// How a chassis is built is not sent: usual lengths stand for it, with a wide error. None for loads too light to
-    /// tell.
+    /// The load rests on the king pin and the trailer axles, so the trailer axle load determines its position. The
+    /// chassis geometry is not reported, so typical dimensions are assumed, with a wide error. Returns `None` if the
+    /// load is too light.
     pub(super) fn load_offset(&self, goods_kg: f64, container: Tare, length: Length) -> Option<Offset> {
-        /// Lighter goods move the axles less than the chassis is known.
+        /// The effect of lighter goods is smaller than the uncertainty about the chassis.
         const GOODS_MIN_KG: f64 = 5_000.0;
         if goods_kg < GOODS_MIN_KG {
             return None;
@@ -141,25 +140,24 @@ impl Sound {
     }
 }
 
-/// What the axles of a trailer carry of its own mass, kilograms, and the deviation: two thirds of 4 to 6 t. Working values.
+/// Assumed part of the trailer's own mass on its axles (two thirds of 4 to 6 t), and its standard deviation.
 const CHASSIS_ON_AXLES_KG: f64 = 3_300.0;
 const CHASSIS_SIGMA_KG: f64 = 400.0;
 
-/// A length of containers, and how usual chassis carry it. Working values from makers' drawings.
+/// Typical chassis geometry for one container length, estimated from manufacturers' drawings.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Length {
-    /// Of the container, metres.
     pub(super) metres: f64,
-    /// From king pin to the middle of the trailer's axles, metres.
+    /// Distance from the king pin to the centre of the trailer axles.
     supports_m: f64,
     /// Share of an even load that the trailer's axles carry.
     even_share: f64,
-    /// Its deviation from chassis to chassis.
+    /// Standard deviation of `even_share` between chassis.
     even_sigma: f64,
 }
 
 impl Length {
-    /// By ISO 6346 size code; none for lengths that are not common.
+    /// Returns the geometry for an ISO 6346 size code, or `None` for uncommon lengths.
     pub(super) fn of(size_type: &str) -> Option<Self> {
         let of = |metres, supports_m, even_sigma| Self {
             metres,
@@ -168,7 +166,7 @@ impl Length {
             even_sigma,
         };
         match size_type.chars().next()? {
-            // Short boxes stand further forward or back, as the chassis wants.
+            // The position of a short container varies more between chassis.
             '2' => Some(of(6.058, 4.8, 0.08)),
             '4' => Some(of(12.192, 8.1, 0.05)),
             'L' => Some(of(13.716, 8.3, 0.06)),
@@ -177,25 +175,25 @@ impl Length {
     }
 }
 
-/// Where the centre of mass lies behind the middle of the container.
+/// Distance of the centre of mass behind the middle of the container.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Offset {
-    /// Metres; negative is towards the front.
+    /// Negative values are towards the front.
     pub(super) metres: f64,
-    /// Its standard deviation.
+    /// Standard deviation of `metres`.
     pub(super) sigma_m: f64,
 }
 
 impl Offset {
-    /// Whether no more than chance and careful loading would put it there: more than a tenth of the length beyond the error.
-    /// The CTU Code (IMO/ILO/UNECE 2014) wants no more than 60 % of the load in one half, which is a twentieth for an
-    /// even load in each half.
+    /// Returns whether the offset exceeds a tenth of the container length plus the measurement error. The CTU Code
+    /// (IMO/ILO/UNECE 2014) allows at most 60 % of the load in one half, an offset of a twentieth if each half is
+    /// evenly loaded.
     pub(super) fn is_uneven(self, length: Length) -> bool {
         self.metres.abs() > 0.1 * length.metres + 2.0 * self.sigma_m
     }
 
-    /// Natural-log likelihood ratio for undeclared goods. Something heavy that was put in at one end moves the centre;
-    /// honest loads lie unevenly too, so it says little: at most 4 decibans. Working values.
+    /// Returns the natural-log likelihood ratio for undeclared goods. A heavy addition at one end shifts the centre of
+    /// mass, but compliant loads can also be uneven, so the weight is at most 4 decibans. The rates are assumptions.
     pub(super) fn log_ratio(self, length: Length) -> f64 {
         const UNEVEN_HONEST: f64 = 0.10;
         const UNEVEN_THREAT: f64 = 0.25;
@@ -206,7 +204,7 @@ impl Offset {
         let (even, uneven) = (gauss(0.05), gauss(0.15));
         let mixed = |share: f64| share * uneven + (1.0 - share) * even;
         let ratio = mixed(UNEVEN_THREAT) / mixed(UNEVEN_HONEST);
-        // Beyond some forty sigma both densities are 0.
+        // Beyond about 40 sigma, both densities underflow to 0.
         if ratio.is_finite() {
             ratio.ln()
         } else {

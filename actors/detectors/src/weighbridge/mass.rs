@@ -1,21 +1,21 @@
-//! What a difference between measured and declared mass says.
+//! The likelihood model for the difference between measured and declared mass.
 
 use crate::interpretation::log_sum;
 
-/// The least and the most that undeclared goods add in the model, kilograms.
+/// Modelled range of the mass added by undeclared goods.
 const ADDED_KG: (f64, f64) = (50.0, 12_000.0);
-/// The least and the largest share of the declared mass that is missing in the model.
+/// Modelled range of the missing share of the declared mass.
 const MISSING_SHARE: (f64, f64) = (0.05, 0.9);
 
-/// The difference from the declared mass that is nearest to `excess` among those that the model covers; kilograms.
+/// Clamps `excess`, in kilograms, to the range that the model covers.
 pub(super) fn nearest_modelled(excess: f64, declared_kg: f64) -> f64 {
     excess.clamp(-MISSING_SHARE.1 * declared_kg, ADDED_KG.1)
 }
 
-/// Natural-log likelihood ratio of goods that differ from the declared mass by this much, for undeclared goods; kilograms.
-/// Whatever measures the mass of a load can use it with its own deviation.
+/// Returns the natural-log likelihood ratio for undeclared goods, given the `excess` over the declared mass. Any
+/// detector that measures mass can call this with its own `sigma`. All arguments are in kilograms.
 pub(crate) fn log_likelihood_ratio(excess: f64, declared_kg: f64, sigma: f64) -> f64 {
-    /// Paper errors put the mass anywhere up to this.
+    /// Clerical errors are modelled as uniform over this range.
     const ANYWHERE_KG: f64 = 40_000.0;
     const STEPS: u32 = 24;
     let gauss = |mean: f64, sigma: f64| {

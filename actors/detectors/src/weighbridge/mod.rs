@@ -1,21 +1,21 @@
-//! Measured against declared mass, and where the load lies: weight for undeclared goods.
+//! Derives evidence of undeclared goods from the measured versus declared mass and from the load's position.
 //!
-//! # Model of the mass
-//! The goods weigh what the scale shows less tractor, chassis and empty container. Its error is Gaussian, with the
-//! deviation sent by the scale, or else derived from the speed (`scale`).
-//! - *As declared*: most declarations are right within a few percent (France tolerates 5 % for the verified gross mass),
-//!   some are far off (before that rule up to 20 % of units were wrong), and a few are plain paper errors.
-//! - *Undeclared goods*: a third is too light to be noticed; half adds 50 kg to 12 t, evenly in the logarithm; the rest
-//!   has had goods taken out or exchanged and is too light.
+//! # Mass model
+//! The mass of the goods is the scale reading minus the tractor, chassis and empty container. The error is Gaussian,
+//! with the standard deviation reported by the scale or else derived from the speed (`scale`).
+//! - *As declared*: most declarations are correct within a few percent (France tolerates 5 % for the verified gross
+//!   mass), some are far off (up to 20 % of units were wrong before that rule), and a few are clerical errors.
+//! - *Undeclared goods*: a third of cases are too light to detect, and half add 50 kg to 12 t (log-uniform). In the
+//!   rest, goods were removed or substituted and the load is underweight.
 //!
-//! 50 kg among 14 t stay unseen by any scale, and the weight is then close to zero, as it should be. A difference that is larger than
-//! the model allows for weighs as the largest that it does, and never for innocence. A declared mass or tare that no container can
-//! have is in another unit, or that of a whole consignment, and is not used.
+//! No scale can detect 50 kg in 14 t, so the weight of evidence is then close to zero. A difference beyond the model's
+//! range is clamped to that range and never counts as evidence of compliance. An impossible declared mass or tare is
+//! ignored, because it is in another unit or covers a whole consignment.
 //!
 //! # Axles
-//! Axles must add up to the whole. If they do, they say where the load lies: something heavy at one end of a load
-//! that should be even weighs a little for undeclared goods (`axles`). Loads above legal limits, and above what a container may carry,
-//! are findings for the officer and no evidence of a threat.
+//! If the axle loads add up to the gross mass, they give the load's position. A heavy end is weak evidence of
+//! undeclared goods (`axles`). Exceeding a legal limit or the container's rating produces a finding for the officer,
+//! but is not evidence of a threat.
 
 mod axles;
 mod mass;
@@ -37,14 +37,14 @@ pub use self::scale::SPEED_MAX_KMH;
 /// Name and version of this interpreter.
 pub const VERSION: &str = "weighbridge-gaussian/3";
 
-/// No road train that a port lane takes is heavier, kilograms.
+/// Maximum plausible gross mass of a truck on a port lane.
 pub const GROSS_MAX_KG: i64 = 80_000;
 
-/// What most containers may weigh with their load, kilograms: ISO 668 with amendment 1 of 2005.
+/// Gross mass rating of most containers (ISO 668, amendment 1 of 2005).
 const RATING_USUAL_KG: f64 = 30_480.0;
-/// What no container may exceed, kilograms: ISO 668 with amendment 2 of 2016.
+/// Maximum gross mass rating of any container (ISO 668, amendment 2 of 2016).
 const RATING_MAX_KG: f64 = 36_000.0;
-/// An empty container holds wood, lashings and water now and then; standard deviation in kilograms. Working value.
+/// Assumed standard deviation due to wood, lashings and water left in an empty container.
 const DUNNAGE_KG: f64 = 80.0;
 
 /// Compares a weighing with what the manifest declares.
@@ -123,12 +123,13 @@ pub fn interpret(weighing: &Weighing, manifest: &Manifest) -> Interpretation {
     }
 }
 
-/// The mass of the empty container that a weighing is reduced by: as declared, else as usual for its length. Grams.
+/// Returns the container tare subtracted from a weighing, in grams: the declared tare, or else the typical one for its
+/// length.
 pub fn tare_g(manifest: &Manifest) -> u64 {
     tare::estimate(manifest).mass_g
 }
 
-/// The declared mass of the goods in kilograms, or a finding that says why there is none to compare with.
+/// Returns the declared mass of the goods, or a finding that explains why it is unusable.
 fn declared_kg(manifest: &Manifest) -> Result<f64, Finding> {
     let detail = match manifest.declared_mass_g().map(|grams| grams as f64 / 1_000.0) {
         Some(kg) if kg > GROSS_MAX_KG as f64 => {
@@ -154,7 +155,8 @@ fn impossible(weighing: &Weighing) -> Option<String> {
     }
 }
 
-/// Axles to go on with, how unsure they make the whole mass in kilograms, and a finding if they cannot be believed.
+/// Returns the usable axle loads, the extra uncertainty of the gross mass in kilograms, and a finding if the loads are
+/// invalid.
 fn believe(axles: Axles) -> (Option<Sound>, f64, Option<Finding>) {
     match axles {
         Axles::None => (None, 0.0, None),
@@ -168,7 +170,7 @@ fn believe(axles: Axles) -> (Option<Sound>, f64, Option<Finding>) {
                 "the sum of the axle loads differs from the gross mass by {off_kg:+.0} kg; have the scale checked"
             );
             let finding = Finding::new(FindingCode::AxlesDiffer, "axles_kg", detail);
-            // One of the two is wrong, and nobody knows which.
+            // Either the sum or the gross mass could be the wrong value.
             (None, off_kg.abs() / 2.0, Some(finding))
         }
     }
@@ -201,7 +203,7 @@ fn beyond_tolerance(goods_kg: f64, declared_kg: f64, sigma: f64) -> Option<Findi
     Some(Finding::new(code, "gross_mass_g", detail))
 }
 
-/// What the position of the load weighs, as a natural logarithm, and a finding if it is far off the middle.
+/// Returns the natural-log likelihood ratio of the load's position, and a finding if it is far off centre.
 fn position(sound: Option<&Sound>, goods_kg: f64, container: Tare, manifest: &Manifest) -> (f64, Option<Finding>) {
     let length = Length::of(&manifest.size_type);
     let Some((sound, length)) = sound.zip(length).filter(|_| !manifest.empty) else {

@@ -1,25 +1,24 @@
-//! How well a scale knows, and what is taken off its answer: tractor, chassis, container.
+//! The scale's accuracy, and the tares subtracted from its reading: tractor, chassis and container.
 
 use portcullis_documents::tare;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::Weighing;
 
-/// Faster weighings are of little use, km/h.
+/// Weighings above this speed are too inaccurate to be of much use.
 pub const SPEED_MAX_KMH: f64 = 30.0;
 
-/// Limits of error of the whole vehicle that hold for 95 %, by speed in km/h: what an instrument does that was made for
-/// the speed. Standing and at walking pace the accuracy classes 0.2 and 0.5 of OIML R 134-1, up to 10 km/h class 1, up to 30
-/// km/h class 2; at road speed 6 %, between the classes A(5) and B+(7) of COST 323. Linear in between.
+/// (Speed in km/h, 95 % relative error limit of the gross mass) for a scale designed for that speed, interpolated
+/// linearly. The limits are OIML R 134-1 accuracy classes 0.2 (static), 0.5 (walking pace), 1 (10 km/h) and 2 (30
+/// km/h). The 6 % at road speed lies between COST 323 classes A(5) and B+(7).
 ///
-/// What braking and accelerating add is left out: they move load between axles and bounce the body, and no
-/// reading says how the driver drove.
+/// Braking and acceleration shift load between axles and bounce the body. They are not modelled because readings do not
+/// report them.
 const LIMITS: [(f64, f64); 5] = [(0.0, 0.002), (5.0, 0.005), (10.0, 0.01), (30.0, 0.02), (80.0, 0.06)];
 
-/// A single axle is known worse than the vehicle: classes of COST 323 allow 8 % for an axle where they allow 5 % for the
-/// vehicle.
+/// Ratio of axle error to gross mass error. COST 323 allows 8 % for an axle where it allows 5 % for the vehicle.
 pub(super) const AXLE_OVER_GROSS: f64 = 1.6;
 
-/// A mass that is taken off, with its standard deviation, kilograms.
+/// A mass to subtract from the reading, with its standard deviation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Tare {
     pub(super) kg: f64,
@@ -30,7 +29,7 @@ pub(super) fn speed_kmh(weighing: &Weighing) -> f64 {
     f64::from(weighing.speed_mm_s) * 0.0036
 }
 
-/// Standard deviation of the whole vehicle's mass at a speed, as a share: half the limit that holds for 95 %.
+/// Returns the relative standard deviation of the gross mass at a speed: half the 95 % error limit.
 pub(super) fn relative_sigma(kmh: f64) -> f64 {
     let [.., (_, widest)] = LIMITS;
     LIMITS
@@ -43,7 +42,7 @@ pub(super) fn relative_sigma(kmh: f64) -> f64 {
         / 2.0
 }
 
-/// The deviation of the scale, kilograms: as it states, else as its speed allows.
+/// Returns the standard deviation reported by the scale, or else one derived from the speed.
 pub(super) fn sigma_kg(weighing: &Weighing) -> f64 {
     weighing.sigma_kg.map_or(
         relative_sigma(speed_kmh(weighing)) * weighing.gross_mass_kg as f64,
@@ -51,8 +50,8 @@ pub(super) fn sigma_kg(weighing: &Weighing) -> f64 {
     )
 }
 
-/// Tractor and chassis, if nobody says what they weigh: by the number of axles. Tractors of two axles weigh 7 to 8.5 t, of
-/// three 9 to 10 t, container chassis 4 to 6 t (makers' data sheets). Working values.
+/// Estimates the mass of tractor and chassis from the axle count. The assumed values follow manufacturers' data sheets:
+/// two-axle tractors weigh 7 to 8.5 t, three-axle tractors 9 to 10 t, and container chassis 4 to 6 t.
 pub(super) fn usual_vehicle(axles: usize) -> Tare {
     let (kg, sigma_kg) = match axles {
         3 => (11_000.0, 1_200.0),
@@ -64,7 +63,7 @@ pub(super) fn usual_vehicle(axles: usize) -> Tare {
     Tare { kg, sigma_kg }
 }
 
-/// Tractor and chassis; fuel and driver make up most of the deviation of a known one.
+/// Returns the mass of tractor and chassis. If it is reported, the remaining error is mostly fuel and the driver.
 pub(super) fn vehicle(weighing: &Weighing) -> Tare {
     weighing
         .vehicle_mass_kg
@@ -74,7 +73,7 @@ pub(super) fn vehicle(weighing: &Weighing) -> Tare {
         })
 }
 
-/// The empty container: as declared, else as usual for its length.
+/// Returns the declared container tare, or else the typical one for its length.
 pub(super) fn container(manifest: &Manifest) -> Tare {
     let estimate = tare::estimate(manifest);
     Tare {

@@ -145,7 +145,7 @@ fn a_container_declared_empty_that_is_not_stands_out() {
 
 #[test]
 fn a_difference_beyond_the_model_never_speaks_for_innocence() {
-    // Tonnes declared as kilograms, and a load that is all but gone.
+    // Tonnes declared as kilograms, and a load that is almost entirely missing.
     for (goods_kg, declared_kg) in [(20_000, 20), (100, 25_000)] {
         let result = weigh(goods_kg, declared_kg);
         assert!(undeclared(&result) > 0, "{result:?}");
@@ -184,7 +184,7 @@ fn an_empty_container_needs_no_declared_mass() {
     assert!(undeclared(&interpret(&scale(22_000), &empty)) > 8_000);
 }
 
-/// Five axles of a road train with so much in the box, of which the trailer's axles carry a share.
+/// Builds a five-axle weighing in which the trailer axles carry `share` of the goods.
 fn on_axles(goods_kg: f64, share: f64) -> Weighing {
     let group = 3_300.0 + 0.62 * 3_900.0 + share * goods_kg;
     let gross = 14_100.0 + 3_900.0 + goods_kg;
@@ -264,7 +264,7 @@ fn an_unknown_vehicle_is_taken_by_its_axles() {
         };
         undeclared(&interpret(&weighing, &manifest(Some(14_000))))
     };
-    // 32 t with 14 t declared is right for five axles, and heavy for a vehicle of three.
+    // 32 t gross with 14 t declared is normal for five axles, but heavy for three.
     assert!(unknown(vec![10_000, 11_000, 11_000]) > unknown(vec![6_000, 9_000, 5_600, 5_700, 5_700]));
 }
 

@@ -1,4 +1,4 @@
-//! A portal that did not look, or looked with a detector that the others ignore, never clears a container.
+//! Tests that a radiation portal never clears a container because data is missing or one of its detectors is ignored.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiation::PortalInterpreter;
@@ -19,7 +19,7 @@ fn counter(name: &str, seconds: u64, cps: u64) -> DetectorCounts {
     }
 }
 
-/// A falling continuum of this height.
+/// Returns a falling continuum spectrum scaled by `height`.
 fn spectrometer(seconds: u64, height: u64) -> DetectorCounts {
     let counts: Vec<u32> = (0..128)
         .map(|channel| (seconds * (height / (4 + channel))) as u32)
@@ -34,7 +34,7 @@ fn spectrometer(seconds: u64, height: u64) -> DetectorCounts {
     }
 }
 
-/// Twelve seconds, against a background of five minutes if it has detectors.
+/// Interprets twelve one-second samples, against a five-minute background unless `background` is empty.
 fn pass(background: Vec<DetectorCounts>, second: impl Fn(u32) -> Vec<DetectorCounts>) -> Interpretation {
     let sample = |seconds: u64, detectors| RadiationSample {
         real_time_us: seconds * 1_000_000,

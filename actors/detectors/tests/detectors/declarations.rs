@@ -1,5 +1,5 @@
-//! Declarations from their files to their weights, with the models that ship: unknown is not a value. Tests whose files are not below
-//! `PORTCULLIS_TEST_DATA` say so and pass.
+//! End-to-end tests of declaration scoring with the shipped models, in particular that missing inputs are not scored as
+//! values. Tests skip with a message if their files are not under `PORTCULLIS_TEST_DATA`.
 
 use portcullis_detectors::declaration;
 use portcullis_detectors::manifest::{ManifestModels, interpret, interpret_at};
@@ -25,9 +25,9 @@ const SHIPPED: [(ThreatFamily, &[u8]); 2] = [
         include_bytes!("../../../../cluster-config/models/undeclared.model"),
     ),
 ];
-/// From here on the shipped policy has undeclared goods reviewed, milli-decibans.
+/// The shipped policy's review threshold for undeclared goods, in milli-decibans.
 const REMARKABLE: i32 = 1_700;
-/// The day on which [`yen`] is valid.
+/// The only day on which [`yen_rates`] are valid.
 const DAY: u32 = 20_000;
 const ON_THE_DAY: Timestamp = Timestamp(DAY as u64 * DAY_MS);
 
@@ -68,7 +68,8 @@ fn number() -> EquipmentId {
     EquipmentId::new("CBHU6192031").unwrap()
 }
 
-/// Nine tonnes of goods that the simulator knows, at so many whole units of a currency.
+/// Returns a manifest for nine tonnes of T-shirts, which occur in the simulated training data. `price` is in whole
+/// currency units.
 fn shirts(price: i64, currency: &str) -> Manifest {
     Manifest {
         goods: vec![GoodsItem {
@@ -89,7 +90,7 @@ fn shirts(price: i64, currency: &str) -> Manifest {
     }
 }
 
-/// What the simulator asks for [`shirts`], and an eighth of it.
+/// The simulator's price for [`shirts`].
 const USUAL: i64 = 168_000;
 const LOW: i64 = USUAL / 8;
 

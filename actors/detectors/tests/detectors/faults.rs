@@ -1,5 +1,5 @@
-//! Files as people and devices bring them, whose meaning is easily missed. They are test data found beside the
-//! checkout; a test whose file is absent says so and passes.
+//! Regression tests for N42 files with quirks that are easy to misread. The files are external test data, and a test
+//! skips with a message if its file is missing.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{RadiationSample, ReadingContent};
 
-/// Files are numbered across their folders.
+/// File numbers are unique across these directories.
 const FOLDERS: [&str; 2] = ["faults", "faults-0.2"];
 
 fn load(name: &str) -> Option<Vec<u8>> {
@@ -39,7 +39,7 @@ fn samples(record: &RadiationRecord, class: SampleClass) -> Vec<RadiationSample>
     record.of_class(class).cloned().map(RadiationSample::from).collect()
 }
 
-/// What a lane makes of a pass.
+/// Interprets a pass the same way as a lane.
 fn interpreted(backgrounds: Vec<RadiationSample>, pass: Vec<RadiationSample>) -> Interpretation {
     let equipment = EquipmentId::new("MSKU1234565").unwrap();
     let declared = Declared {
@@ -68,7 +68,7 @@ fn a_background_finds_the_source_from_the_record_itself_and_from_another_one() {
     assert_eq!(backgrounds.len(), 1);
     assert!(
         backgrounds[0].detectors[0].spectrum.is_some(),
-        "rates alone are no background for spectra"
+        "the background must include a spectrum, not just count rates"
     );
     for (background, foreground) in [
         (backgrounds, samples(&own, SampleClass::Foreground)),
@@ -105,7 +105,7 @@ fn one_exposure_on_three_scales_is_one_sample_and_shows_its_source_without_a_bac
         let calibration = &sample.detectors[0].spectrum.as_ref().unwrap().calibration_kev;
         assert_eq!(
             calibration[1], width_kev,
-            "{name}: the scale that has the whole range, and most channels in it"
+            "{name}: expected the finest scale that covers the whole energy range"
         );
         assert!(has(&record.findings, FindingCode::CountedOnce), "{name}");
         let found = interpreted(Vec::new(), samples(&record, SampleClass::Foreground));
@@ -214,7 +214,7 @@ fn plain_seconds_are_a_length_of_time() {
     assert!(has(&record.findings, FindingCode::ValueSpelling));
 }
 
-/// The nuclides that a record shows against its own background.
+/// Returns the nuclides identified in a record, using its own background.
 fn nuclides(record: &RadiationRecord) -> String {
     let found = interpreted(
         samples(record, SampleClass::Background),

@@ -1,9 +1,9 @@
-//! Documents that somebody made to do harm: whatever the bytes, a reader refuses them or reads them, in bounded time and
-//! memory, and what it reads keeps its promises.
+//! Fuzz tests for the document parsers. Any input must be rejected or parsed in bounded time and memory, and parsed
+//! results must satisfy their invariants.
 //!
-//! A bounded run is part of the tests. A long one, with other cases each time:
+//! The test suite includes a short run. For a long run with fresh cases:
 //! `PORTCULLIS_FUZZ_CASES=1000000 PORTCULLIS_FUZZ_SEED=$RANDOM cargo test --release -p portcullis-detectors --test detectors hostile_ -- --nocapture`.
-//! A failure names target, seed and case.
+//! A failure reports the target, seed and case.
 
 use portcullis_detectors::WEIGHT_CAP;
 use portcullis_detectors::declaration;
@@ -23,10 +23,9 @@ use portcullis_domain::reading::RadiationSample;
 use crate::support::noise::Noise;
 use crate::support::{cases, documents, mutator};
 
-/// Bytes of heap that reading a document may hold for each of its bytes: the tree of its elements above all, the smallest
-/// of which has four bytes.
+/// Heap budget per input byte. It mostly covers the element tree, since an element can take as few as four input bytes.
 const HELD_BY_BYTE: usize = 64;
-/// And besides.
+/// Additional fixed heap budget.
 const HELD: usize = 64 << 10;
 
 fn records() -> Vec<Vec<u8>> {
@@ -42,8 +41,8 @@ fn records() -> Vec<Vec<u8>> {
     all
 }
 
-/// The form of 2006 as devices bend it: an envelope, calibrations by reference and in every model, two scales in one list, times in
-/// every form, rates for counts.
+/// An N42-2006 document with many device quirks: an envelope, referenced calibrations of every model, two scales in one
+/// list, every time format, and rates instead of counts.
 const EVERY_WAY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Event><N42InstrumentData>\
     <Calibration ID='en' Type='Energy' EnergyUnits='MeV'><Equation Model='FullRangeFraction'><Coefficients>0 3 0.1 0 0.01</Coefficients></Equation></Calibration>\
     <Calibration ID='ed'><Equation Model='LowerChannelEdge'><Coefficients>0 9 20 30 45 90 200 210</Coefficients></Equation></Calibration>\
@@ -58,7 +57,8 @@ const EVERY_WAY_2006: &str = "<?xml version='1.0' encoding='windows-1252'?><Even
     <CountDoseData DetectorType='Neutron'><CountRate Units='CPS'>2.5</CountRate><SampleRealTime>PT2S</SampleRealTime></CountDoseData>\
     </DetectorData></Measurement></N42InstrumentData></Event>";
 
-/// The form of 2012 in the same way: several statements of one interval, energy windows, sums, records in records, derived data.
+/// An N42-2012 document with many device quirks: repeated intervals, energy windows, sums, nested records and derived
+/// data.
 const EVERY_WAY_2012: &str = "<RadInstrumentData><RadDetectorInformation id='g'><RadDetectorCategoryCode>Gamma</RadDetectorCategoryCode>\
     <RadDetectorDescription>gamma and neutron</RadDetectorDescription></RadDetectorInformation>\
     <RadDetectorInformation id='totaln'><RadDetectorCategoryCode>Neutron</RadDetectorCategoryCode></RadDetectorInformation>\
@@ -78,7 +78,7 @@ const EVERY_WAY_2012: &str = "<RadInstrumentData><RadDetectorInformation id='g'>
     <DerivedData><MeasurementClassCode>Background</MeasurementClassCode><RealTimeDuration>PT9S</RealTimeDuration>\
     <Spectrum energyCalibrationReference='c'><ChannelData>1 2 3 4</ChannelData></Spectrum></DerivedData></RadInstrumentData>";
 
-/// What holds for every record that was read.
+/// Asserts the invariants of a parsed record.
 fn check_record(record: &RadiationRecord) {
     assert!(!record.samples.is_empty() && record.samples.len() <= n42::SAMPLES_MAX);
     assert!(record.detectors.len() <= n42::DETECTORS_MAX);
@@ -103,7 +103,7 @@ fn radiation_records_are_read_or_refused() {
         let mut bytes = sound[noise.below(sound.len())].clone();
         let other = &sound[noise.below(sound.len())];
         mutator::text(noise, &mut bytes, other);
-        // A run of zeros of a few bytes stands for as many channels as a spectrum may have.
+        // A few bytes of run-length-encoded zeros can expand to the maximum number of channels.
         let spectra = bytes.windows(8).filter(|window| window == b"<Spectru").count();
         let allowed = HELD + HELD_BY_BYTE * bytes.len() + (spectra + 1) * 8 * CHANNELS_MAX;
         let kept = n42::read(&bytes);
@@ -178,7 +178,7 @@ fn counts_and_times_that_cannot_be_never_become_counts() {
     }
 }
 
-/// A declaration in an envelope, with what is odd about real ones.
+/// A declaration in an envelope, with quirks seen in real submissions.
 const SUBMITTED: &str = "<?xml version='1.0' encoding='EUC-KR'?><submit><requestDetail><MetaData><Declaration><FunctionCode>9</FunctionCode>\
     <TotalGrossMassMeasure unitCode='kgm'>1.300,5</TotalGrossMassMeasure><GoodsShipment><Consignment>\
     <TransportEquipment><SequenceNumeric>1</SequenceNumeric><ID>CBHU 619203-1</ID></TransportEquipment>\
@@ -298,7 +298,7 @@ fn risk_models_are_read_or_refused() {
         match from_bytes::<RiskModel>(&bytes) {
             Ok(model) => {
                 read += 1;
-                assert_eq!(to_bytes(&model), bytes, "other bytes for the same model");
+                assert_eq!(to_bytes(&model), bytes, "accepted a non-canonical encoding");
                 let score = model.score(&item);
                 let sum: i32 = score.contributions.iter().sum();
                 assert_eq!(score.total, score.bias + sum);

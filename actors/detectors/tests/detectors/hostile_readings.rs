@@ -1,7 +1,7 @@
-//! Readings that a broken or hostile device sends: interpreters never panic, cost bounded time and memory, never weigh more
-//! than they may, and give no weight for what cannot be.
+//! Fuzz tests with readings from broken or malicious devices. Interpreters must not panic, must use bounded time and
+//! memory, must respect the weight cap, and must give impossible readings no weight.
 //!
-//! A bounded run is part of the tests; the head of `hostile_documents.rs` says how to run a long one.
+//! The test suite includes a short run. See `hostile_documents.rs` for how to start a long one.
 
 use portcullis_detectors::nqr::NqrInterpreter;
 use portcullis_detectors::radiation::RadiationInterpreter;
@@ -34,7 +34,7 @@ fn check(result: &Interpretation) {
     );
 }
 
-/// Nothing was seen, and it says why.
+/// Asserts that the result is inconclusive and has a finding that explains why.
 fn nothing(result: &Interpretation, what: &str) {
     assert_eq!(
         (result.weights, result.ability),
@@ -112,8 +112,8 @@ fn spectra_that_cannot_be_give_no_weight() {
             calibrated(sample, &[0.0, f64::INFINITY, 0.0])
         }),
         ("falling calibration", |sample| calibrated(sample, &[3_000.0, -3.0])),
-        ("one energy for all", |sample| calibrated(sample, &[600.0, 0.0])),
-        ("energies of the sun", |sample| calibrated(sample, &[1e300, 1e290])),
+        ("constant calibration", |sample| calibrated(sample, &[600.0, 0.0])),
+        ("huge energies", |sample| calibrated(sample, &[1e300, 1e290])),
         ("no channels", |sample| {
             let spectra = sample
                 .detectors

@@ -1,5 +1,5 @@
-//! Gamma spectra that were measured or computed elsewhere, as a lane interprets them. They are test data found beside the
-//! checkout; a test whose file is absent says so and passes.
+//! Tests the portal interpreter on third-party measured and simulated gamma spectra. The files are external test data,
+//! and a test skips with a message if its file is missing.
 
 use std::path::PathBuf;
 
@@ -15,9 +15,9 @@ const PORTAL_NAI: &str = "NaI_2x4x16-NaI";
 const LABR3: &str = "LaBr3_RadSeeker-CL-LaBr";
 const CZT: &str = "CZT_CZT_H3D_M400";
 const HPGE: &str = "HPGe_Detective-EX";
-/// The weight from which on the shipped policy holds a container, milli-decibans.
+/// The shipped policy's hold threshold, in milli-decibans.
 const HELD: i32 = 5_700;
-/// The least that an unexplained alarm weighs.
+/// Minimum weight of an unexplained alarm.
 const UNEXPLAINED: i32 = 13_000;
 
 /// A pass with its background.
@@ -27,7 +27,7 @@ struct Pass {
 }
 
 impl Pass {
-    /// The samples of a file, with the background that it has.
+    /// Loads the samples and background from one file.
     fn of(path: &str) -> Option<Self> {
         let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
         let Some(bytes) = root.and_then(|root| std::fs::read(root.join(path)).ok()) else {
@@ -44,7 +44,7 @@ impl Pass {
         })
     }
 
-    /// The same against everything that another file holds.
+    /// Loads a pass, using all samples of a second file as its background.
     fn against(path: &str, background: &str) -> Option<Self> {
         let other = Self::of(background)?;
         Some(Self {
@@ -86,7 +86,7 @@ fn finding(found: &Interpretation, code: FindingCode) -> Option<&Finding> {
     found.findings.iter().find(|finding| finding.code == code)
 }
 
-/// The nuclides that the officer is shown.
+/// Returns the nuclides shown to the officer.
 fn names(found: &Interpretation) -> Vec<&str> {
     let named = finding(found, FindingCode::NuclideFound).map(|finding| finding.detail.split(", "));
     named
@@ -296,7 +296,7 @@ fn a_beta_source_is_held_beside_harmless_nuclides_that_pass_alone() {
                 .zip(&added.spectrum.as_ref().unwrap().counts)
                 .for_each(|(own, added)| *own += added);
         }
-        // The sum has the background twice.
+        // The summed spectrum contains the background twice, so double the background rate.
         pass.background.iter_mut().for_each(|sample| sample.real_time_us /= 2);
         detectors(&mut pass.background).for_each(|detector| detector.live_time_us /= 2);
         assert!(weight(&pass.interpreted()) >= UNEXPLAINED, "{name}");

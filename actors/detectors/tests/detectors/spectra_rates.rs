@@ -1,4 +1,4 @@
-//! How many labelled spectra of other people's detectors are identified and held, at 5 s and at 60 s.
+//! Measures identification and hold rates on labelled third-party spectra of 5 s and 60 s.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::RadiationSample;
 
-/// The weight from which on the shipped policy holds a container, milli-decibans.
+/// The shipped policy's hold threshold, in milli-decibans.
 const HELD: i32 = 5_700;
 
 fn samples(path: &Path) -> Vec<RadiationSample> {
@@ -33,11 +33,11 @@ fn interpreted(samples: &[RadiationSample], background: &[RadiationSample]) -> I
     portal.finish()
 }
 
-/// Only sources that were measured for both durations count, so that the two can be compared. `SPECTRA` may list parts of paths,
-/// between commas, to which the run is limited.
+/// Counts only sources measured at both durations, so that the rates are comparable. Set `SPECTRA` to comma-separated
+/// path fragments to filter the files.
 #[test]
 #[ignore = "manual: prints rates by detector; takes minutes"]
-#[allow(clippy::print_stdout, reason = "the figures are its result")]
+#[allow(clippy::print_stdout, reason = "prints the measured rates")]
 fn measure_labelled_spectra() {
     let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("recorded");
     let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {

@@ -1,5 +1,6 @@
-//! Passes that a plastic portal with four energy windows recorded: 25 without a source and 25 with a compact one.
-//! The log is not documented. Its windows are taken to be in ascending order; they are sums over the panels.
+//! Tests energy windows on passes recorded by a four-window plastic scintillator portal: 25 without a source and 25
+//! with a compact source. The log format is undocumented. Its windows are sums over the panels and are assumed to be in
+//! ascending order.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiation::PortalInterpreter;
@@ -11,16 +12,16 @@ use portcullis_domain::reading::{
 use portcullis_test_support::outside_xz;
 
 const SAMPLE_S: f64 = 0.2;
-/// The log's background rates are multiples of 0.05 counts/s, so they were counted for this long.
+/// Inferred from the log's background rates, which are multiples of 0.05 counts/s.
 const BACKGROUND_S: f64 = 20.0;
-/// The source's highest count rate over the background.
+/// The source's peak count rate, as a multiple of the background.
 const SOURCE_PEAK: f64 = 5.0;
 
 type Windows = [f64; 4];
 
 #[derive(Clone, Default)]
 struct Pass {
-    /// Counts a second before the vehicle came.
+    /// Counts per second before the vehicle arrived.
     background: Windows,
     samples: Vec<Windows>,
 }
@@ -85,8 +86,8 @@ impl Pass {
         portal.finish()
     }
 
-    /// This quiet pass with the source of another, weakened to `strength` times the background. Each count of the other pass is
-    /// taken with the same probability, and makes room for itself: what is left is again a pass with Poisson noise.
+    /// Mixes the source from `other` into this quiet pass at `strength` times the background. Both passes are randomly
+    /// thinned with complementary probabilities, so the result still has Poisson noise.
     fn with_source(&self, other: &Self, strength: f64, random: &mut impl FnMut() -> f64) -> Self {
         let share = strength / SOURCE_PEAK;
         let mut thinned = |counts: f64, share: f64| (0..counts as u64).filter(|_| random() < share).count() as f64;
@@ -127,7 +128,7 @@ fn real_shadows_raise_no_alarm_and_a_compact_source_is_held_whatever_is_declared
 }
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figures of docs/measurements.md")]
+#[allow(clippy::print_stdout, reason = "prints results for docs/measurements.md")]
 fn real_windows_find_a_weakened_source_more_often_than_gross_counts() {
     let (Some(quiet), Some(loud)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
         return;

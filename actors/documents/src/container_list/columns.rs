@@ -1,4 +1,4 @@
-//! The columns of a container list, and the names under which people write them.
+//! Recognises the columns of a container list from their headers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,7 +8,7 @@ use portcullis_domain::manifest::PartyRole;
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
-/// What a column holds.
+/// The kind of data in a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Column {
     Container,
@@ -29,7 +29,7 @@ pub(super) enum Column {
     Net,
     Tare,
     Vgm,
-    /// The mass of the container and its cargo, as a terminal states it.
+    /// The mass of the container plus its cargo, as reported by a terminal.
     WithTare,
     MassUnit,
     Vessel,
@@ -42,25 +42,26 @@ pub(super) enum Column {
     LoadingPort,
     DischargePort,
     Party(PartyRole),
-    /// Without a role, it belongs to the party before it.
+    /// Without a role, the address belongs to the preceding party column.
     Address(Option<PartyRole>),
     Country(Option<PartyRole>),
-    /// It cannot affect screening.
+    /// Ignored, because the content cannot affect screening.
     Irrelevant,
-    /// Numbers and codes in it cannot affect screening. Words are reported.
+    /// Numbers and codes are ignored as irrelevant to screening, but words are reported.
     Codes,
-    /// Its content is reported.
+    /// Not recognised. The content is reported as unread.
     Unknown,
 }
 
-/// A column with the grams of its unit, if the header states one.
+/// A column's kind and, if the header specifies one, its unit of mass.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Meaning {
     pub(super) column: Column,
     pub(super) grams: Option<f64>,
 }
 
-/// The name in mappings, then others: in lower case, without punctuation, a unit, or a closing word such as "number".
+/// (Column, canonical name in mappings, aliases). Aliases are lower-case, without punctuation, units or a suffix such
+/// as "number".
 const NAMES: [(Column, &str, &str); 34] = [
     (
         Column::Container,
@@ -169,7 +170,7 @@ const NAMES: [(Column, &str, &str); 34] = [
     ),
     (Column::Address(None), "address", "addr street city"),
     (Column::Country(None), "country", ""),
-    // The explicit list of what does not matter.
+    // An explicit allowlist of columns that are irrelevant to screening.
     (
         Column::Irrelevant,
         "ignore",
@@ -183,7 +184,7 @@ const NAMES: [(Column, &str, &str); 34] = [
     (Column::Unknown, "unread", ""),
 ];
 
-/// The name in mappings, then others.
+/// Each role's canonical name in mappings, followed by its aliases.
 const ROLES: [(PartyRole, &str); 12] = [
     (PartyRole::Importer, "importer importerofrecord"),
     (PartyRole::Exporter, "exporter"),
@@ -211,16 +212,16 @@ const ROLES: [(PartyRole, &str); 12] = [
     ),
 ];
 
-/// Words at the end of a name that add nothing.
+/// Header suffixes that do not change the meaning.
 const ENDINGS: [&str; 11] = [
     "nbr", "nbrs", "num", "number", "numbers", "no", "nos", "nr", "id", "code", "name",
 ];
 /// Words after a role that make the column an address.
 const ADDRESS: &str = "address addr street city town state zip postcode postal";
-/// Words after a role under which a name or number stands.
+/// Words after a role that make the column a party's name or identifier.
 const IDENTITY: &str = "party name company and eori vat tax id code no nr number contact email full";
 
-/// Words for a mass in other scripts. Any other word there may be a unit.
+/// Non-Latin words for mass. Any other non-Latin word in a mass header may be a unit.
 const FOREIGN_MASS: &str =
     "毛重 净重 淨重 皮重 重量 总重 總重 总重量 總重量 総重量 总毛重 总净重 вес масса брутто нетто тара в";
 
@@ -238,12 +239,12 @@ static BY_NAME: LazyLock<BTreeMap<String, Column>> = LazyLock::new(|| {
     names.chain(roles).collect()
 });
 
-/// Whether a list of words, separated by spaces, has this one.
+/// Returns whether a space-separated list contains `word`, ignoring ASCII case.
 pub(super) fn among(list: &str, word: &str) -> bool {
     list.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word))
 }
 
-/// The words of a text, in lower case and without accents.
+/// Splits text into lower-case words without accents.
 pub(super) fn words(text: &str) -> Vec<String> {
     let plain: String = text
         .nfkd()
@@ -254,7 +255,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
     words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
-/// Grams of a unit of mass. Tons are left out: they may be short, long or metric.
+/// Returns the grams per unit for a unit name. "Ton" is excluded because it may be short, long or metric.
 pub(super) fn unit(name: &str) -> Option<f64> {
     Some(match words(name).concat().as_str() {
         "g" | "grams" => 1.0,
@@ -269,13 +270,13 @@ pub(super) fn unit(name: &str) -> Option<f64> {
 fn by_name(words: &[String]) -> Option<Column> {
     let joined = words.concat();
     let unnumbered = joined.trim_end_matches(|c: char| c.is_ascii_digit());
-    // "HBL260012" is a value.
+    // Text with more than two trailing digits, such as "HBL260012", is a value and not a header.
     if joined.len() > unnumbered.len() + 2 {
         return None;
     }
     let stems = ENDINGS.iter().filter_map(|ending| unnumbered.strip_suffix(ending));
     let whole = BY_NAME.get(&joined).copied();
-    // "Weight 1000" is no second weight, and "Cargo No." no description.
+    // "Weight 1000" must not match as a numbered weight column, nor "Cargo No." as a description.
     let numbered = || BY_NAME.get(unnumbered).copied().filter(|column| column.may_repeat());
     let stem = || {
         stems.filter_map(|stem| BY_NAME.get(stem).copied()).find(|column| {
@@ -287,7 +288,7 @@ fn by_name(words: &[String]) -> Option<Column> {
     whole.or_else(numbered).or_else(stem)
 }
 
-/// A role followed by what the column says about the party, such as "Notify party 2 address".
+/// Parses a header made of a role and an attribute, such as "Notify party 2 address".
 fn of_party(words: &[String]) -> Option<Column> {
     let (role, rest) = (1..words.len()).rev().find_map(|end| match by_name(&words[..end]) {
         Some(Column::Party(role)) => Some((role, &words[end..])),
@@ -319,14 +320,15 @@ impl Meaning {
         Self { column, grams: None }
     }
 
-    /// What a header means.
+    /// Parses a header, or returns `None` if it is not recognised.
     pub(super) fn named(name: &str) -> Option<Self> {
         if name.len() > 100 {
             return None;
         } else if name.trim() == "#" {
             return Some(Self::of(Column::Codes));
         }
-        // The translation in a bilingual header counts only for the unit of a mass. With an unknown unit, the column is unknown.
+        // The non-Latin part of a bilingual header is used only for the mass unit. An unknown unit makes the whole
+        // column unknown.
         let (words, mut foreign): (Vec<_>, Vec<_>) = words(name).into_iter().partition(|word| word.is_ascii());
         let mut meaning = Self::of_words(name, words)?;
         if meaning.column.is_mass() && meaning.grams.is_none() {
@@ -339,7 +341,7 @@ impl Meaning {
     }
 
     fn of_words(name: &str, mut words: Vec<String>) -> Option<Self> {
-        // The letters of "G.W. (t)" are those of "G.Wt.", so a unit that is set off counts first.
+        // "G.W. (t)" has the same letters as "G.Wt.", so check for a delimited unit first.
         let set_off = name.trim().rsplit_once(['(', '[', ' ', '_', '/', ',', '-', '\n']);
         if let Some((mass, grams)) = set_off.and_then(|(mass, last)| Some((mass, unit(last)?)))
             && let Some(column) = by_name(&self::words(mass)).filter(|column| column.is_mass())
@@ -379,7 +381,7 @@ impl Column {
         matches!(self, Self::Irrelevant | Self::Codes)
     }
 
-    /// The role of the party that it describes.
+    /// Returns the role of the party that the column describes, if any.
     pub(super) fn role(self) -> Option<PartyRole> {
         match self {
             Self::Party(role) => Some(role),
@@ -388,12 +390,12 @@ impl Column {
         }
     }
 
-    /// Whether it names parties or goods.
+    /// Returns whether the column identifies parties or goods.
     pub(super) fn is_screened(self) -> bool {
         matches!(self, Self::Goods | Self::HsCode | Self::UnNumber | Self::Party(_))
     }
 
-    /// Whether a list may have several of it, such as a consignee's number and name.
+    /// Returns whether a list may have several columns of this kind, such as a consignee's number and name.
     pub(super) fn may_repeat(self) -> bool {
         use Column::{
             Address, Bill, Codes, Country, Goods, HouseBill, HsCode, Irrelevant, Packages, Party, Remarks, Seal,
@@ -420,7 +422,7 @@ impl Column {
     }
 }
 
-/// The name in a mapping.
+/// Formats the canonical name used in mappings.
 impl fmt::Display for Meaning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = |role| {
@@ -438,7 +440,7 @@ impl fmt::Display for Meaning {
     }
 }
 
-/// The letters of a column, as a spreadsheet shows them.
+/// Returns the spreadsheet letters (A, B, ..., AA) for a zero-based column index.
 pub(super) fn letters(column: usize) -> String {
     let before = (column / 26).checked_sub(1).map(letters).unwrap_or_default();
     format!("{before}{}", char::from(b'A' + (column % 26) as u8))

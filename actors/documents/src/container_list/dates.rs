@@ -1,4 +1,4 @@
-//! Dates and times as spreadsheets spell them. The order of day and month is never guessed.
+//! Parses the date and time formats found in spreadsheets. The order of day and month is never guessed.
 
 use chrono::NaiveDate;
 use portcullis_domain::id::Timestamp;
@@ -20,7 +20,8 @@ const MONTHS: [&str; 12] = [
 /// The serial number of 1970-01-01 in a spreadsheet.
 const EPOCH_SERIAL: f64 = 25_569.0;
 
-/// Reads a date with an optional time, in UTC unless it has an offset. `day_first` decides `01/02/2027`.
+/// Parses a date with an optional time, in UTC unless it has an offset. `day_first` disambiguates dates like
+/// `01/02/2027`.
 pub(super) fn read(text: &str, day_first: bool) -> Option<Timestamp> {
     let text = text.to_ascii_lowercase();
     if let Ok(serial) = text.parse::<f64>()
@@ -39,7 +40,7 @@ pub(super) fn read(text: &str, day_first: bool) -> Option<Timestamp> {
     u64::try_from((midnight + seconds) * 1_000).ok().map(Timestamp)
 }
 
-/// Whether the day comes first, if only one order gives a date.
+/// Returns whether the day comes first, or `None` unless exactly one order gives a valid date.
 pub(super) fn proven_order(text: &str) -> Option<bool> {
     let [day_first, month_first] = [true, false].map(|order| read(text, order).is_some());
     (day_first != month_first).then_some(day_first)
@@ -85,7 +86,7 @@ fn day(text: &str, day_first: bool) -> Option<NaiveDate> {
     )
 }
 
-/// Seconds after midnight of UTC.
+/// Parses a time of day into seconds after midnight UTC.
 fn time(text: &str) -> Option<i64> {
     let (clock, rest) = text.split_at(
         text.find(|c: char| !matches!(c, '0'..='9' | ':' | '.'))

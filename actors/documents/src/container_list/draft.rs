@@ -1,4 +1,5 @@
-//! Builds one manifest from the cells that concern it, and accounts for each. Findings name a cell and never quote it.
+//! Builds one container's manifest from its cells and tracks which cells were used. Findings give a cell's position but
+//! never quote its content.
 
 use std::collections::BTreeMap;
 
@@ -24,16 +25,16 @@ use crate::table::{Place, code, shortened};
 use crate::unread::{Account, Relevance, is_phrase};
 use crate::{country, several};
 
-/// More than any container or its goods weigh, grams.
+/// Upper bound on the mass of any container or its goods.
 const MASS_MAX_G: f64 = 200e6;
 
-/// The most findings about pictures, totals and masses that stop one container.
+/// Maximum number of blocking findings about pictures, totals and masses per container.
 const DOUBTS_MAX: usize = 10;
 
 /// The sheet, line and column of a cell.
 pub(super) type At = (usize, u64, usize);
 
-/// A cell with content, and what it means.
+/// A non-empty cell and the meaning of its column or label.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Field<'a> {
     pub(super) meaning: Meaning,
@@ -42,46 +43,46 @@ pub(super) struct Field<'a> {
     pub(super) at: At,
 }
 
-/// How a file writes numbers and dates, as far as its cells prove it.
+/// A file's number and date conventions, where they can be inferred from its cells.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Notation {
     pub(super) mark: Option<DecimalMark>,
     pub(super) day_first: Option<bool>,
 }
 
-/// Where a set of fields stands.
+/// The part of a sheet that a set of fields comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Source {
     Row,
     /// A row without a container number of its own.
     Continuation,
-    /// Outside the table.
+    /// Text outside the table, such as a title block or footer.
     Title,
 }
 
-/// A manifest in the making.
+/// Builder for one manifest.
 #[derive(Default)]
 pub(super) struct Draft {
     pub(super) account: Account<At>,
-    /// A mass is merged over several of its rows, and so covers the items that have none.
+    /// Whether a mass cell is merged across several rows, and so covers the items without their own mass.
     pub(super) shared_mass: bool,
-    /// Cells that describe goods in a total row. Screening them as names does not settle them.
+    /// Goods descriptions in total rows. They stay unread even after being screened as names.
     pub(super) unread_goods: Vec<At>,
     manifest: Manifest,
     findings: Vec<Finding>,
-    /// Why an officer must read the original, besides unread cells.
+    /// Reasons, other than unread cells, for an officer to read the original.
     doubts: Vec<Finding>,
     identifiers: Identifiers,
-    /// The cells of the present row that were read as an amount, a date or a code.
+    /// Cells of the current row that were parsed as an amount, a date or a code.
     parsed: Vec<At>,
     masses: Masses,
     mass_columns: MassColumns,
-    /// The items for a row's further commodity codes and UN numbers.
+    /// Items for each commodity code and UN number after the first in a row.
     further: Vec<GoodsItem>,
     parties: Vec<(PartyRole, String)>,
-    /// The names of the last row, by column.
+    /// Party names in the previous row, by column.
     names_above: Vec<(usize, String)>,
-    /// Roles that are the same as another one, such as the notify party and the consignee.
+    /// "Same as" links between roles, such as from the notify party to the consignee.
     same: BTreeMap<(PartyRole, PartyRole), At>,
     /// The sheet of each goods item.
     sheets: Vec<usize>,
@@ -95,7 +96,7 @@ fn of<'f, 'a>(fields: &'f [Field<'a>], column: Column) -> impl Iterator<Item = &
     fields.iter().filter(move |field| field.meaning.column == column)
 }
 
-/// Keeps the first value of something that a container has once. A different second one stays unused.
+/// Stores the first value of a single-valued attribute. A conflicting later value is registered as unused.
 fn once<T: PartialEq>(account: &mut Account<At>, slot: &mut Option<T>, value: Option<(T, At)>) {
     match (&slot, value) {
         (None, Some((value, _))) => *slot = Some(value),
@@ -104,7 +105,7 @@ fn once<T: PartialEq>(account: &mut Account<At>, slot: &mut Option<T>, value: Op
     }
 }
 
-/// What a text is that stands where a bill or reference belongs, and is none.
+/// Classifies text in a bill or reference column that is not a valid bill or reference.
 fn unkept(text: &str) -> Relevance {
     let is_name = values::has_prose(text)
         || (text.contains(' ') && long_words(text) == 0 && !text.contains(|c: char| c.is_ascii_digit()));
@@ -119,7 +120,7 @@ impl Draft {
         }
     }
 
-    /// Has an officer read the original.
+    /// Adds a finding that requires an officer to read the original document.
     pub(super) fn doubt(&mut self, field: &str, detail: &str) {
         let finding = Finding::new(FindingCode::TextUnread, field, detail);
         if self.doubts.len() < DOUBTS_MAX && !self.doubts.contains(&finding) {
@@ -127,7 +128,7 @@ impl Draft {
         }
     }
 
-    /// About the bytes of its references and further goods items, of which one cell may give many.
+    /// Estimates the memory used by references and extra goods items, since one cell can produce many.
     pub(super) fn derived_bytes(&self) -> usize {
         self.identifiers.count() * size_of::<String>() + self.further.len() * TEXT_MAX
     }
@@ -136,7 +137,8 @@ impl Draft {
         self.masses.stated(&self.manifest)
     }
 
-    /// `stated` is the mass in all manifests of the container.
+    /// Requires a review if a mass without a unit is implausible in kilograms. `total_g` covers all of the container's
+    /// manifests.
     pub(super) fn check_unit(&mut self, stated: u64) {
         if let Some((_, line, _)) = self.masses.doubtful(stated) {
             let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
@@ -144,7 +146,8 @@ impl Draft {
         }
     }
 
-    /// Reads a cell, or notes that it is not `expected`. Words in it then stay unread.
+    /// Parses a cell. On failure, adds a finding that describes the `expected` content, and any words in the cell stay
+    /// unread.
     fn parse<T>(
         &mut self,
         field: Option<&Field<'_>>,
@@ -174,7 +177,7 @@ impl Draft {
         Some((value?, field.at))
     }
 
-    /// Kilograms unless the cell, the row or the header names another unit.
+    /// Parses a mass into grams. Assumes kilograms unless the cell, row or header gives another unit.
     fn grams(
         &mut self,
         fields: &[Field<'_>],
@@ -261,7 +264,7 @@ impl Draft {
         !self.manifest.goods.is_empty()
     }
 
-    /// Keeps the references of every cell that was not read as something else.
+    /// Extracts references from every cell that was not parsed as another kind of value.
     fn add_references(&mut self, fields: &[Field<'_>]) {
         let mut parsed = std::mem::take(&mut self.parsed);
         parsed.sort_unstable();
@@ -286,7 +289,7 @@ impl Draft {
         }
     }
 
-    /// All commodity codes and UN numbers of a row. A cell with anything else stays unread.
+    /// Returns a row's commodity codes and UN numbers. A cell with any other content stays unread.
     fn goods_codes(&mut self, fields: &[Field<'_>]) -> (Vec<String>, Vec<u16>) {
         let (mut codes, mut numbers, mut cells) = (Vec::new(), Vec::new(), Vec::new());
         for field in of(fields, Column::HsCode) {
@@ -300,7 +303,7 @@ impl Draft {
             }
             cells.push((field.at, is_clear && codes.len() == expected && expected <= CODES_MAX));
         }
-        // "Dangerous goods: yes" is clear only beside a number.
+        // "Dangerous goods: yes" counts as read only if the row also has a UN number.
         let (flags, others): (Vec<&Field<'_>>, Vec<_>) =
             of(fields, Column::UnNumber).partition(|field| among("y yes true x dg", field.text));
         for field in others {
@@ -320,7 +323,8 @@ impl Draft {
         (codes, numbers)
     }
 
-    /// Goods and their masses add up over the rows. With `continues`, a description alone extends the last one.
+    /// Accumulates a row's goods and masses. If `continues` is set, a description on its own extends the previous
+    /// item's.
     fn add_goods(&mut self, fields: &[Field<'_>], continues: bool, notation: Notation) -> Result<(), ListError> {
         let first = |column| of(fields, column).next();
         let (codes, un_numbers) = self.goods_codes(fields);
@@ -359,7 +363,7 @@ impl Draft {
                 .any(|one| whole.eq_ignore_ascii_case(one));
         self.empty |= says_empty;
         let item = GoodsItem {
-            // Items are numbered at the end, so that they can be compared.
+            // `finish` assigns the sequence numbers, so that items can be compared until then.
             sequence: 0,
             commodity_code: codes.first().map_or("", String::as_str).into(),
             description: String::from_iter(whole.chars().take(TEXT_MAX).filter(|_| !says_empty)).into(),
@@ -405,7 +409,7 @@ impl Draft {
             self.manifest.goods.push(item);
             self.sheets.push(sheet);
         }
-        // Remarks often hold names, and only a party can be erased.
+        // Store remarks as parties: they often contain names, and only party data can be erased.
         for field in of(fields, Column::Remarks).filter(|field| field.text.contains(char::is_alphabetic)) {
             self.account.mark_used(&field.at);
             self.add_party(PartyRole::Other, [&one_line(field.text), "", ""], field.at);
@@ -413,7 +417,7 @@ impl Draft {
         Ok(())
     }
 
-    /// Appends to the last item's description, if there is one and it has room.
+    /// Appends to the last item's description. Returns false if there is no item or the text does not fit.
     fn extend_description(&mut self, more: &str) -> bool {
         let Some(item) = self.manifest.goods.last_mut() else {
             return false;
@@ -436,7 +440,7 @@ impl Draft {
                 None => {}
             }
         }
-        // Size and type may have a column each.
+        // Size and type may be in separate columns.
         let parts: Vec<_> = of(fields, Column::SizeType).collect();
         let joined = |parts: &mut dyn Iterator<Item = &&Field<'_>>| {
             values::size_type(&String::from_iter(parts.map(|one| code(one.text))))
@@ -468,7 +472,7 @@ impl Draft {
     fn add_routing(&mut self, fields: &[Field<'_>], notation: Notation) {
         let mut bills = of(fields, Column::Bill).chain(of(fields, Column::HouseBill));
         let has_bill = bills.any(|field| values::bills(field.text, false).any(|(_, bill)| bill.is_some()));
-        // The first value counts: an actual time before an estimate, and an IMO number before a call sign.
+        // The first value wins, so put actual times before estimates and IMO numbers before call signs.
         let mut ordered = Vec::from_iter(fields);
         ordered.sort_by_cached_key(|field| match field.meaning.column {
             Column::Eta | Column::Etd => !words(field.header).iter().any(|word| among("ata atd", word)),
@@ -480,7 +484,7 @@ impl Draft {
             let (column, at) = (field.meaning.column, field.at);
             match column {
                 Column::Reference if !values::is_reference(field.text) => self.account.register(at, unkept(field.text)),
-                // A bill takes its place.
+                // A bill of lading takes precedence as the reference.
                 Column::Reference if has_bill || field.text.len() > TEXT_MAX => {
                     self.account.register(at, Relevance::Value)
                 }
@@ -516,7 +520,7 @@ impl Draft {
                 Column::Imo => {
                     let id = self.parse(Some(field), "a vessel's IMO number or call sign", values::vessel_id);
                     id.iter().for_each(|(id, _)| self.identifiers.add_vessel(id));
-                    // A call sign beside the number names the same vessel.
+                    // A call sign next to an IMO number identifies the same vessel, so it is not a conflict.
                     let is_number = id.as_ref().is_some_and(|(id, _)| id.parse::<u32>().is_ok());
                     once(
                         &mut self.account,
@@ -575,12 +579,13 @@ impl Draft {
         }
     }
 
-    /// An address and a country belong to the names of their role before them. A name may continue the one `above` it.
+    /// Adds a row's parties. Addresses and countries attach to the preceding names of the same role. A name may
+    /// continue one from the row `above`.
     fn add_parties(&mut self, fields: &[Field<'_>], above: &[(usize, String)]) {
         let mut groups: Vec<(PartyRole, [Vec<&Field<'_>>; 3])> = Vec::new();
         for field in fields {
             let (role, part) = match field.meaning.column {
-                // "Line" may also number the rows.
+                // A "Line" column may hold row numbers instead of a shipping line.
                 Column::Party(PartyRole::Carrier) if field.text.parse::<u16>().is_ok() => continue,
                 Column::Party(role) => (role, 0),
                 Column::Address(role) => (role.unwrap_or(PartyRole::Other), 1),
@@ -631,7 +636,7 @@ impl Draft {
                     self.add_party(role, [&name, "", ""], field.at);
                     name = format!("{} {name}", cut(start, TEXT_MAX));
                 }
-                // Enough of the address to notice that it is too long.
+                // Keep enough of the address for `add_party` to detect that it is too long.
                 let address = cut(&address, 2 * TEXT_MAX);
                 is_whole &= self.add_party(role, [&name, address, country.unwrap_or_default()], field.at);
                 self.names_above.push((field.at.2, name));
@@ -642,7 +647,7 @@ impl Draft {
         }
     }
 
-    /// Returns false, and leaves the cell unread, if the party is cut or is one too many.
+    /// Adds a party. Returns false and marks the cell unread if the party is truncated or exceeds `PARTIES_MAX`.
     fn add_party(&mut self, role: PartyRole, [name, address, country]: [&str; 3], at: At) -> bool {
         let whole = PartyDetails { name, address, country }.to_value();
         let party = (role, cut(&whole, TEXT_MAX).to_owned());
@@ -751,7 +756,7 @@ impl Draft {
         ] = self.codes.map(|code| code.unwrap_or_default().into());
         let is_export = routing.direction == Some(Direction::Export);
         let [arrives_at, departs_at] = match self.times {
-            // The two ends of the voyage, of which one is another port.
+            // The times are the two ends of the voyage, so only one applies to this port.
             [Some(arrival), Some(departure)] if departure < arrival => {
                 [(!is_export).then_some(arrival), is_export.then_some(departure)]
             }
@@ -771,7 +776,7 @@ impl Draft {
             &mut routing.inbound
         }) = has_call.then_some(call);
         routing.bills.sort_unstable();
-        // The first party stands for the trader where no importer is named.
+        // Sort `Other` last, because the first party is treated as the trader if there is no importer.
         self.parties.sort_by_key(|(role, _)| *role == PartyRole::Other);
         let party = |(role, value)| Party {
             role,
@@ -779,7 +784,7 @@ impl Draft {
         };
         manifest.parties = self.parties.into_iter().map(party).collect();
         manifest.document = Some(document);
-        // Unread text comes first, so that no limit on findings drops it.
+        // Put unread text first, so that truncating the findings cannot drop it.
         let mut findings = self.account.findings(describe);
         findings.extend(self.identifiers.store(&equipment, &mut manifest, |_| salt()));
         findings.extend(self.doubts);

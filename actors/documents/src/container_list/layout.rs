@@ -1,4 +1,4 @@
-//! Finds the tables of a sheet: their headers, which may take several rows, and what each column means.
+//! Locates the tables in a sheet, parses their possibly multi-row headers, and assigns a meaning to each column.
 
 use std::ops::Range;
 
@@ -12,17 +12,17 @@ use super::values::{container, is_placeholder, numbers_in, trimmed};
 use crate::several;
 use crate::table::{Sheet, shortened};
 
-/// The most columns of a table.
+/// Maximum number of columns in a table.
 const COLUMNS_MAX: usize = 256;
 
-/// A header. Its table runs to the next one.
+/// A table header. The table extends to the next header.
 pub(super) struct Header {
-    /// Its rows, as positions in the sheet's.
+    /// Indices of the header's rows in `Sheet::rows`.
     pub(super) rows: Range<usize>,
     pub(super) line: u64,
     /// The name and meaning of each column.
     pub(super) columns: Vec<(String, Meaning)>,
-    /// The position of the container column.
+    /// Index of the container column.
     pub(super) container: usize,
 }
 
@@ -30,12 +30,12 @@ pub(super) fn cell(row: &StringRecord, column: usize) -> &str {
     trimmed(row.get(column).unwrap_or_default())
 }
 
-/// The cells that have content, with their positions.
+/// Returns the non-empty cells with their column indices.
 pub(super) fn filled(row: &StringRecord) -> impl Iterator<Item = (usize, &str)> {
     row.iter().map(trimmed).enumerate().filter(|(_, text)| !text.is_empty())
 }
 
-/// The number of known names in a row, and its container columns, if it could be a header.
+/// If the row could be a header, returns its count of recognised names and the indices of its container columns.
 fn candidate(row: &StringRecord, mapping: &Mapping) -> Option<(usize, Vec<usize>)> {
     let (mut known, mut containers) = (0, Vec::new());
     for (at, text) in filled(row).take(COLUMNS_MAX) {
@@ -52,7 +52,8 @@ fn by_letter(mapping: &Mapping, at: usize) -> Option<Meaning> {
     entry.map(|(meaning, _)| *meaning)
 }
 
-/// The rows that are headers, with their numbers of known names. Of the candidates above a container number, the best one counts.
+/// Returns each header's row index and count of recognised names. If several candidates precede a container number, the
+/// one with the highest count wins.
 pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize)> {
     let (mut found, mut current) = (Vec::new(), Vec::new());
     let mut pending: Option<(usize, usize, Vec<usize>)> = None;
@@ -73,7 +74,7 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
             pending = Some((at, known, columns));
         }
     }
-    // A table whose numbers are all missing or invalid.
+    // Also accept a table whose container numbers are all missing or invalid.
     found.extend(
         pending
             .filter(|(at, known, _)| *known > 1 || *at == 0)
@@ -82,7 +83,7 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
     found
 }
 
-/// The headers of a sheet, in order.
+/// Parses all headers of a sheet, in order.
 pub(super) fn headers(sheet: &Sheet, mapping: &Mapping) -> Result<Vec<Header>, ListError> {
     let mut headers: Vec<Header> = Vec::new();
     for (at, _) in header_rows(sheet, mapping) {
@@ -104,7 +105,7 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
     if at > free {
         let upper = &sheet.rows[at - 1].1;
         let (joined, _) = join(&texts(upper), &names, mapping);
-        // Every cell must qualify a column below it, or the row is a title.
+        // The row above joins the header only if each of its cells qualifies the column below. Otherwise it is a title.
         let qualifies = |(at, text): (usize, &str)| {
             let both = joined.get(at).filter(|name| name.contains(text) && **name != text);
             !text.ends_with(':') && both.is_some_and(|name| mapping.meaning(name).is_some())
@@ -112,7 +113,7 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
         if filled(upper).all(qualifies) {
             (names, rows.start) = (joined, at - 1);
         } else {
-            // Even then "Net" or a unit above a mass must not be lost.
+            // Even in a title row, keep "Net" or a unit above a mass column.
             let is_mass = |name: &str| mapping.meaning(name).is_some_and(|one| one.column.is_mass());
             let masses = names
                 .iter_mut()
@@ -141,7 +142,7 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
             limit: COLUMNS_MAX,
         });
     }
-    // A terminal operating system weighs the container with its cargo.
+    // In a terminal operating system's export, weights include the container's tare.
     let of_terminal = names
         .iter()
         .any(|name| among("unitnbr frghtkind freightkind lineop tstate", &words(name).concat()));
@@ -169,7 +170,8 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
     })
 }
 
-/// The names that two rows give together, and how many cells of the lower one are understood. An upper cell spans the empty ones after it.
+/// Merges two header rows. Returns the combined names and the count of recognised cells in the lower row. An upper cell
+/// spans the empty cells to its right.
 fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, usize) {
     let (mut names, mut known, mut span) = (Vec::new(), 0, "");
     let is_known = |name: &str| mapping.meaning(name).is_some();
@@ -187,7 +189,7 @@ fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, 
                 top.to_owned()
             }
             () if is_known(&both) || (!top.is_empty() && !is_group) => both,
-            // The unit of a mass may stand in the group's name.
+            // The spanning header may contain the mass unit.
             () if is_mass(low)
                 && (unit_in(span).is_some()
                     || words(span)
@@ -208,7 +210,7 @@ fn join(upper: &[String], lower: &[String], mapping: &Mapping) -> (Vec<String>, 
     (names, known)
 }
 
-/// Resolves the names that depend on their neighbours, and refuses two columns of one meaning.
+/// Resolves columns whose meaning depends on other columns, and rejects duplicate meanings.
 fn settle(columns: &mut [(String, Meaning)]) -> Result<(), ListError> {
     let is_weak = |name: &str| among("unit box", &words(name).concat());
     let has_strong = columns
@@ -234,7 +236,7 @@ fn settle(columns: &mut [(String, Meaning)]) -> Result<(), ListError> {
     }
     for (at, (name, meaning)) in columns.iter().enumerate() {
         let mut earlier = columns[..at].iter().filter(|_| !meaning.column.may_repeat());
-        // Such as ETA and ATA, or IMO number and call sign.
+        // These may repeat under different names, such as ETA and ATA, or IMO number and call sign.
         let has_kinds = matches!(meaning.column, Column::Eta | Column::Etd | Column::Imo);
         if let Some((first, _)) =
             earlier.find(|(other, one)| one.column == meaning.column && (!has_kinds || key(other) == key(name)))

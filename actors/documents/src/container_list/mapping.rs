@@ -1,4 +1,4 @@
-//! A saved column mapping, for a partner's own headers.
+//! Saved column mappings for partners that use non-standard headers.
 
 use std::collections::BTreeMap;
 
@@ -6,19 +6,19 @@ use super::ColumnRead;
 use super::columns::{Meaning, words};
 use crate::table::{Table, shortened};
 
-/// What headers mean, where their names do not say it.
+/// Assigns meanings to column headers, overriding automatic recognition.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Mapping {
-    /// With the line of each entry.
+    /// Maps a normalised header to its meaning and its line in the mapping file.
     pub(super) entries: BTreeMap<String, (Meaning, u64)>,
 }
 
-/// Why a mapping is refused.
+/// The error returned for an invalid mapping.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the column mapping cannot be used: {0}")]
 pub struct MappingError(String);
 
-/// A header as it is compared.
+/// Normalises a header for comparison.
 pub(super) fn key(header: &str) -> String {
     Some(words(header).concat())
         .filter(|key| !key.is_empty())
@@ -29,7 +29,8 @@ impl Mapping {
     /// Reads a table with the columns `Column` and `Meaning`.
     ///
     /// # Errors
-    /// Names the line with an unknown meaning or a repeated column, or that would leave parties or goods unscreened.
+    /// Fails, giving the line number, if a meaning is unknown, a column is repeated, or an entry would leave parties or
+    /// goods unscreened.
     pub fn read(bytes: &[u8]) -> Result<Self, MappingError> {
         let table = Table::read(bytes, &["Column", "Meaning"]).map_err(|error| MappingError(error.to_string()))?;
         let at = ["Column", "Meaning"].map(|name| table.column(name).unwrap_or_default());
@@ -39,7 +40,7 @@ impl Mapping {
             let refuse = |why: String| Err(MappingError(format!("line {}: {why}", row.line)));
             let Some(meaning) = Meaning::named(meaning) else {
                 return refuse(format!(
-                    "{:?} is no meaning; use one such as goods, consignee, gross mass (t) or ignore",
+                    "{:?} is not a known meaning; use one such as goods, consignee, gross mass (t) or ignore",
                     shortened(meaning)
                 ));
             };
@@ -58,7 +59,7 @@ impl Mapping {
         }
     }
 
-    /// A mapping that states how these columns were read, to edit and save.
+    /// Returns an editable CSV mapping that records how these columns were interpreted.
     pub fn template(columns: &[ColumnRead]) -> String {
         let mut seen = std::collections::BTreeSet::new();
         let mut text = "Column,Meaning\n".to_owned();
@@ -68,7 +69,7 @@ impl Mapping {
                 true => format!("column {}", column.letter),
                 false => column.header.replace('"', "\"\""),
             };
-            // A spreadsheet would take it for a formula.
+            // Escape names that a spreadsheet would interpret as formulas.
             let guard = if name.starts_with(['=', '+', '-', '@']) {
                 "'"
             } else {
@@ -81,7 +82,7 @@ impl Mapping {
         text
     }
 
-    /// The entry for a header, or else its own meaning.
+    /// Returns a header's mapped meaning, falling back to automatic recognition.
     pub(super) fn meaning(&self, header: &str) -> Option<Meaning> {
         let entry = (!self.entries.is_empty()).then(|| self.entries.get(&key(header)));
         entry

@@ -17,14 +17,14 @@ struct RowMasses {
 #[derive(Default)]
 pub(super) struct MassColumns {
     rows: Vec<RowMasses>,
-    /// The first sheet with each pair of masses. Another sheet only repeats them.
+    /// The first sheet on which each pair of masses appears. Occurrences on other sheets are duplicates.
     sheets: BTreeMap<RowMasses, usize>,
     /// The VGM or the container's gross mass, in grams.
     total: Option<u64>,
     pub(super) net_cells: Vec<At>,
 }
 
-/// The one value of all rows that have any.
+/// Returns the common value if all values are equal.
 fn uniform(mut values: impl Iterator<Item = u64>) -> Option<u64> {
     let first = values.next()?;
     values.all(|value| value == first).then_some(first)
@@ -48,7 +48,7 @@ impl MassColumns {
             .any(|row| row.gross.is_some_and(|gross| gross > 0) && row.net > row.gross)
     }
 
-    /// Corrects the masses if the other columns prove that the gross mass includes the tare. Returns whether they do.
+    /// Subtracts the tare if the other columns show that the gross mass includes it. Returns whether it was subtracted.
     pub(super) fn remove_tare(&self, manifest: &mut Manifest) -> bool {
         let Some(cargo) = manifest.tare_mass_g.and_then(|tare| self.cargo_g(tare)) else {
             return false;
@@ -69,7 +69,7 @@ impl MassColumns {
         let fits = |gross: Option<u64>, net: Option<u64>| {
             net.filter(|net| gross.is_some_and(|gross| tare::is_included(gross, tare, *net)))
         };
-        // Each column either repeats the container's mass in every row, or adds up.
+        // Each column holds either the container's total repeated in every row, or per-row amounts to be summed.
         let repeated = uniform(grosses());
         let by_net = fits(repeated, Some(net_sum))
             .or_else(|| fits(repeated, uniform(nets())))
@@ -82,7 +82,8 @@ impl MassColumns {
                 .filter(|cargo| *cargo > 0)
         };
         let by_total = || fits(repeated, self.total?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
-        // The packaging may happen to weigh as much as the container.
+        // Packaging may coincidentally weigh the same as the tare. If gross plus tare equals the total, gross excludes
+        // the tare.
         let excludes_tare = fits(self.total, Some(grosses().sum())).is_some();
         by_net
             .or_else(in_every_row)

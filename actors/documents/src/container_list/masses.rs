@@ -1,4 +1,4 @@
-//! The mass of a container's cargo, from rows that each state a lot or repeat the whole.
+//! Derives a container's cargo mass from rows that either list individual lots or repeat the total.
 
 use std::collections::BTreeSet;
 
@@ -8,34 +8,34 @@ use super::columns::{Column, among, words};
 use super::draft::{At, Field};
 use crate::tare;
 
-/// More than a standard container may carry, grams.
+/// Upper bound on the payload of a standard container.
 const PAYLOAD_MAX_G: u64 = 36_000_000;
-/// A load without a unit that is heavier may be in pounds, and one of up to a thousandth of it in tonnes.
+/// A unitless mass above this may be in pounds. One of up to a thousandth of this may be in tonnes.
 const PLAUSIBLE_MAX_G: u64 = 45_000_000;
-/// By so much an empty reefer, tank or flat rack may exceed the usual tare, grams.
+/// Amount by which an empty reefer, tank or flat rack may exceed the typical tare.
 const TARE_MARGIN_G: u64 = 3_000_000;
 
 #[derive(Default)]
 pub(super) struct Masses {
-    /// The mass of each row without goods, and the cells that tell it from another lot.
+    /// The mass of each row without goods, with the cells that distinguish its lot.
     lots: BTreeSet<(u64, Vec<String>)>,
-    /// The sheet of the lots. Another one repeats them.
+    /// The sheet that lists the lots. Lots on other sheets are treated as duplicates.
     sheet: Option<usize>,
     repeats: bool,
-    /// The mass with the tare.
+    /// Mass including the tare, in grams.
     pub(super) with_tare: Option<u64>,
     /// The largest gross mass for which no unit is stated.
     pub(super) without_unit: Option<(u64, At)>,
 }
 
-/// The one mass that all rows state, if no container could carry their sum.
+/// Detects a total repeated in every row: all masses are equal and their sum exceeds any payload.
 fn repeated(masses: &[u64]) -> Option<u64> {
     let (first, rest) = masses.split_first().filter(|(_, rest)| !rest.is_empty())?;
     (rest.iter().all(|mass| mass == first) && masses.iter().sum::<u64>() > PAYLOAD_MAX_G).then_some(*first)
 }
 
 impl Masses {
-    /// Adds a row without goods. Returns false if it is left out although it repeats no lot.
+    /// Adds a row without goods. Returns false if the row is dropped without being a duplicate of a known lot.
     pub(super) fn add_lot(&mut self, grams: u64, sheet: usize, row: &[Field<'_>]) -> bool {
         if *self.sheet.get_or_insert(sheet) != sheet {
             return self
@@ -62,7 +62,7 @@ impl Masses {
         true
     }
 
-    /// The sum of what the rows state.
+    /// Returns the sum of all listed masses.
     pub(super) fn stated(&self, manifest: &Manifest) -> u64 {
         let items = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
         items
@@ -72,18 +72,19 @@ impl Masses {
             .sum()
     }
 
-    /// The cell of a mass that is hardly in kilograms, given what all manifests of the container state.
+    /// Returns the cell of a unitless mass that is implausible in kilograms. `total_g` covers all of the container's
+    /// manifests.
     pub(super) fn doubtful(&self, stated: u64) -> Option<At> {
         let (largest, at) = self.without_unit.filter(|(grams, _)| *grams > 0)?;
         (largest > PLAUSIBLE_MAX_G || stated <= PLAUSIBLE_MAX_G / 1_000).then_some(at)
     }
 
-    /// Whether a container weighs too much to be empty, even if its mass includes the tare.
+    /// Returns whether the container is too heavy to be empty, even if its mass includes the tare.
     pub(super) fn is_laden(&self, manifest: &Manifest) -> bool {
         self.with_tare.max(manifest.gross_mass_g) > Some(tare::estimate(manifest).mass_g + TARE_MARGIN_G)
     }
 
-    /// Sets the mass of the cargo. Returns whether a repeated mass was counted once.
+    /// Sets the manifest's cargo mass. Returns whether any repeated mass was deduplicated.
     pub(super) fn settle(&self, manifest: &mut Manifest, is_empty: bool) -> bool {
         let lots = Vec::from_iter(self.lots.iter().map(|lot| lot.0));
         let items = Vec::from_iter(manifest.goods.iter().filter_map(|item| item.gross_mass_g));
@@ -92,7 +93,8 @@ impl Masses {
             manifest.goods.iter_mut().for_each(|item| item.gross_mass_g = None);
         }
         let sum = lots.into_iter().reduce(u64::saturating_add);
-        // Rows without goods state the total of those with goods, unless they are clearly less.
+        // Treat rows without goods as the total of the goods rows, unless they are clearly lighter, in which case add
+        // both.
         let of_goods = of_items.unwrap_or_else(|| items.iter().sum());
         let sum = sum.map(|sum| if sum < of_goods / 100 * 95 { sum + of_goods } else { sum });
         manifest.gross_mass_g = manifest.gross_mass_g.or(of_lots).or(sum).or(of_items);

@@ -1,7 +1,7 @@
-//! Reader of container lists: CSV or xlsx with a row for each container, or for each goods item.
+//! Parses container lists: CSV or xlsx files with one row per container or goods item.
 //!
-//! Only the container column is required. Rows with the same container and reference are one manifest. Every cell is used or
-//! reported, unless `columns.rs` lists its header as irrelevant.
+//! Only the container column is required. Rows with the same container and reference form one manifest. Every cell is
+//! either used or reported, unless `columns.rs` lists its header as irrelevant.
 
 mod columns;
 mod dates;
@@ -45,83 +45,83 @@ const COLUMNS_SHOWN_MAX: usize = 1_000;
 /// A parsed container list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContainerList {
-    /// It is an Excel workbook.
+    /// Whether the file is an Excel workbook.
     pub workbook: bool,
-    /// One for each container and reference, in the order of their first rows.
+    /// One entry per container and reference, in order of first appearance.
     pub rows: Vec<Listed>,
-    /// Every text that may name a party, also from columns that are not used.
+    /// All text that may name a party, including text in unused columns.
     pub names: BTreeSet<String>,
-    /// Sheets, columns and rows that are not used.
+    /// File-level findings, such as unused sheets, columns and rows.
     pub findings: Vec<Finding>,
-    /// The columns of its tables. A header that is repeated counts once.
+    /// The columns of all tables. A repeated header is listed once.
     pub columns: Vec<ColumnRead>,
 }
 
-/// How a column was read.
+/// Describes how a column was interpreted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ColumnRead {
-    /// The name of its sheet; empty in a text file.
+    /// Sheet name, or empty for a text file.
     pub sheet: String,
-    /// The line of its header, from 1.
+    /// 1-based line number of the header.
     pub line: u64,
-    /// Its letters, as in a spreadsheet.
+    /// Spreadsheet column letters, such as `AB`.
     pub letter: String,
-    /// Its header, with several rows joined.
+    /// Header text, joined if it spans several rows.
     pub header: String,
-    /// Its meaning, as a [`Mapping`] names it.
+    /// The column's meaning, as written in a [`Mapping`].
     pub meaning: String,
 }
 
-/// What a list says about one container.
+/// One container's entry in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed {
-    /// Its first line, from 1.
+    /// 1-based line number of the entry's first row.
     pub line: u64,
-    /// The container, or the text in its cell if that is no container number.
+    /// The parsed container, or the cell's text if it is not a valid container number.
     pub container: Result<DeclaredContainer, String>,
 }
 
-/// Why a list is rejected as a whole.
+/// An error that rejects the whole list.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ListError {
     /// The file is not a table with a container column.
     #[error(transparent)]
     Table(#[from] TableError),
-    /// Two columns mean the same.
+    /// Two columns have the same meaning.
     #[error("the columns {0:?} and {1:?} mean the same; rename or remove one, or give a column mapping")]
     Twice(String, String),
-    /// A number that can be read in two ways.
+    /// A number's separator could be either a decimal mark or a thousands separator.
     #[error(
         "line {}, column {:?}: {:?} may have decimals or a thousands separator; write it without a thousands separator, \
          and with one or two decimals if any",
         .0.line, .0.column, .0.value
     )]
     Ambiguous(Place),
-    /// Goods that belong to no container.
+    /// The given line has goods or parties that cannot be assigned to a container.
     #[error(
         "line {0} has goods or parties but no container number, and does not clearly continue the row above; repeat the number"
     )]
     Orphan(u64),
-    /// Nothing below the header.
+    /// There are no containers below the header.
     #[error("the list has a header but no container; add a row for each container")]
     Empty,
     /// A limit is exceeded.
     #[error("the list has more than {limit} {what}; split it")]
     Limit {
-        /// What there is too much of.
+        /// The quantity that exceeds the limit.
         what: &'static str,
-        /// The limit.
+        /// The maximum allowed.
         limit: usize,
     },
-    /// A layout that can be read in two ways.
+    /// The layout is ambiguous.
     #[error("{place}: {why}")]
     Layout {
         /// The sheet and line.
         place: String,
-        /// The cause, and what to do.
+        /// The cause and how to fix it.
         why: &'static str,
     },
-    /// The mapping is for another layout.
+    /// None of the mapping's columns occur in the list.
     #[error("the list has none of the columns that the mapping names; use the mapping for this layout, or none")]
     MappingUnused,
 }
@@ -136,11 +136,11 @@ impl ListError {
     }
 }
 
-/// Whether a file is a table, or at least not recognisably anything else.
+/// Returns whether a file is a table, or at least is not recognised as another format.
 pub fn may_be_list(bytes: &[u8]) -> bool {
     match file_type::name_of(bytes) {
         Some(name) => name == file_type::CSV_TABLE || name == file_type::EXCEL_WORKBOOK,
-        // Passes over byte-order marks and the zeros of UTF-16.
+        // Skip byte-order marks and UTF-16 zero bytes.
         None => bytes
             .iter()
             .find(|byte| byte.is_ascii_graphic())
@@ -148,18 +148,18 @@ pub fn may_be_list(bytes: &[u8]) -> bool {
     }
 }
 
-/// Reads a list. `salt` must give random bytes, for the names of parties.
+/// Parses a container list. `salt` must return random bytes, which are used to salt party names.
 ///
 /// # Errors
-/// [`ListError`] names the line or column and what to do.
+/// Fails if the list is malformed, ambiguous or too large. The [`ListError`] gives the line or column and a remedy.
 pub fn read(bytes: &[u8], salt: impl FnMut() -> [u8; 16]) -> Result<ContainerList, ListError> {
     read_mapped(bytes, &Mapping::default(), salt)
 }
 
-/// The same, with a mapping that takes precedence over the names of the columns.
+/// Parses a container list with a mapping that overrides automatic column recognition.
 ///
 /// # Errors
-/// As for [`read`], and if the mapping names none of the columns.
+/// Fails like [`read`], and also if the mapping matches no column.
 pub fn read_mapped(
     bytes: &[u8],
     mapping: &Mapping,
@@ -171,7 +171,7 @@ pub fn read_mapped(
         limit: ROWS_MAX,
     };
     let breaks = |end: u8| bytes.iter().filter(|byte| **byte == end).count();
-    // Before the rows take memory. Empty lines and titles count here, so the margin is wide.
+    // Check before allocating the rows. The margin is wide because this count includes blank lines and titles.
     if !workbook && breaks(b'\n').max(breaks(b'\r')) > 5 * ROWS_MAX {
         return Err(too_long);
     }
@@ -222,7 +222,7 @@ pub fn read_mapped(
     if reader.entries.is_empty() {
         return Err(ListError::Empty);
     }
-    // By position, since the name of a sheet or column may be a party's.
+    // Describe cells by position, since a sheet or column name may contain a party's name.
     let describe = |(sheet, line, column): &At| {
         let sheet = if sheets.len() > 1 {
             format!("sheet {}, ", sheets[*sheet].number)
@@ -266,7 +266,7 @@ pub fn read_mapped(
     })
 }
 
-/// What the masses and dates of a file prove about its notation.
+/// Infers a file's decimal mark and date order from its masses and dates.
 fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, TableError> {
     let (mut point, mut comma, mut orders) = (None, None, BTreeSet::new());
     for (sheet, headers) in sheets.iter().zip(headers) {
@@ -307,7 +307,7 @@ fn notation(sheets: &[Sheet], headers: &[Vec<Header>]) -> Result<Notation, Table
     })
 }
 
-/// The columns of a file, and findings about the sheets, columns and entries of the mapping that are not used.
+/// Returns a description of each column, and findings about unused sheets, columns and mapping entries.
 fn survey(
     sheets: &[Sheet],
     headers: &[Vec<Header>],

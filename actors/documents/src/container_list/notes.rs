@@ -1,4 +1,4 @@
-//! Rows outside a table, such as a title block: labelled values, and free text.
+//! Parses labelled values and free text in rows outside a table, such as a title block.
 
 use csv::StringRecord;
 use portcullis_domain::manifest::PartyRole;
@@ -9,7 +9,8 @@ use super::layout::filled;
 use super::mapping::Mapping;
 use super::values::{is_common, is_placeholder, mentions_total, trimmed};
 
-/// What a label means. An amount outside the table is a total, and belongs to no container.
+/// Returns a label's meaning if it can apply to several containers. An amount outside the table is a total and belongs
+/// to no single container.
 fn label(text: &str, mapping: &Mapping) -> Option<Meaning> {
     use Column::{Codes, Container, Irrelevant, MassUnit, Packages, Seal, SizeType, Status, Unknown};
     let meaning = mapping.meaning(text)?;
@@ -20,7 +21,8 @@ fn label(text: &str, mapping: &Mapping) -> Option<Meaning> {
     (!of_one && !meaning.column.is_mass()).then_some(meaning)
 }
 
-/// The fields of a row: `Shipper: X` in one cell or two. Free text has no header, and the meaning `Unknown`.
+/// Parses a row into fields such as `Shipper: X`, written in one or two cells. Free text gets an empty header and the
+/// meaning `Unknown`.
 pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping: &Mapping) -> Vec<Field<'a>> {
     let split = |text: &'a str| {
         let (name, value) = text.split_once([':', '\u{ff1a}']).unwrap_or((text, ""));
@@ -56,8 +58,8 @@ pub(super) fn fields<'a>(sheet: usize, line: u64, row: &'a StringRecord, mapping
     fields
 }
 
-/// Takes the lines such as `Notify: X` out of a cell of the table. Returns the text before them, their fields, and whether the
-/// rest is clear: a label without a value, or a line after it, may belong to either.
+/// Splits lines such as `Notify: X` off a table cell. Returns the preceding text, the labelled fields, and whether the
+/// split is unambiguous. A label without a value, or an unlabelled line after a label, is ambiguous.
 pub(super) fn labelled<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<Field<'a>>, bool) {
     let (mut end, mut fields, mut is_clear) = (0, Vec::new(), true);
     for line in cell.text.split_inclusive('\n') {
@@ -81,12 +83,12 @@ pub(super) fn labelled<'a>(cell: Field<'a>, mapping: &Mapping) -> (&'a str, Vec<
     (trimmed(&cell.text[..end]), fields, is_clear)
 }
 
-/// The cells of a row as one text.
+/// Joins a row's non-empty cells with spaces.
 pub(super) fn joined(row: &StringRecord) -> String {
     Vec::from_iter(filled(row).map(|(_, text)| text)).join(" ")
 }
 
-/// The grams of the unit that a text such as "All weights in tonnes" states. Tons and unknown units give no number.
+/// Parses a note such as "All weights in tonnes" into grams per unit. Returns NaN for ambiguous tons and unknown units.
 pub(super) fn unit_in(text: &str) -> Option<f64> {
     const MASS: &str = "weight weights mass masses gewicht gewichte вес масса 重量 重量单位";
     const UNIT: &str = "unit units uom 单位 單位";
@@ -102,7 +104,7 @@ pub(super) fn unit_in(text: &str) -> Option<f64> {
     let (last, before) = words.split_last().filter(|_| has(MASS) || has(UNIT))?;
     let all_plain = words.iter().all(is_plain);
     let tons = if has("metric") { 1e6 } else { f64::NAN };
-    // A unit after a number is that of a total.
+    // A unit that follows a number belongs to a total.
     let mut pairs = words.windows(2).filter(|pair| match all_plain {
         true => !pair[0].ends_with(|c: char| c.is_ascii_digit()),
         false => has(MASS) && among("in metric short long", &pair[0]),
@@ -119,7 +121,7 @@ pub(super) fn unit_in(text: &str) -> Option<f64> {
     known.or(is_unknown.then_some(f64::NAN))
 }
 
-/// The unit that a footer or a cover sheet states for all masses. A total or the header of another table does not.
+/// Returns the default mass unit declared by a footer or cover sheet row. Ignores totals and other tables' headers.
 pub(super) fn general_unit(row: &StringRecord) -> Option<f64> {
     let text = joined(row);
     let is_general = || {
@@ -132,7 +134,7 @@ pub(super) fn general_unit(row: &StringRecord) -> Option<f64> {
     unit_in(&text).filter(|_| is_general() && !is_amount() && !mentions_total(&text))
 }
 
-/// The unit of several statements. If they differ, it is no number.
+/// Returns the unit on which all notes agree, NaN if they conflict, or `None` if there are none.
 pub(super) fn agreed(units: impl IntoIterator<Item = f64>) -> Option<f64> {
     units
         .into_iter()

@@ -1,4 +1,4 @@
-//! Walks the rows of every sheet, and hands each cell to the containers that it concerns.
+//! Iterates over the rows of every sheet and assigns each cell to the containers it applies to.
 
 mod cover;
 mod entries;
@@ -29,15 +29,15 @@ use super::{ListError, notes};
 use crate::table::Sheet;
 use crate::unread::{Account, Relevance};
 
-/// The most text that all manifests may take from a file. Merged cells and titles count for each container.
+/// Limit on the total text copied into manifests. Merged cells and titles count once per container.
 const TEXT_BYTES_MAX: usize = 256 << 20;
-/// What a cell costs besides its text.
+/// Overhead charged per cell, in addition to its text.
 const FIELD_BYTES: usize = 32;
-/// So many free texts of a sheet are screened as names. More are reported.
+/// Maximum number of free-text cells per sheet that are screened as names. Any excess is reported as unread.
 const FREE_TEXTS_MAX: usize = 20;
-/// The most labelled values outside a table that apply to a container at once.
+/// Maximum number of labelled values outside a table that apply to a container at once.
 const LABELS_MAX: usize = 1_000;
-/// The most texts about particular containers, counted for each container.
+/// Maximum number of notes about specific containers, counted once per container.
 const MENTIONS_MAX: usize = 500_000;
 
 /// A manifest, or a row with no valid container number.
@@ -48,7 +48,7 @@ pub(super) struct Entry {
 
 pub(super) struct Reader<'a> {
     pub(super) entries: Vec<Entry>,
-    /// What concerns no container, and what is reported for some.
+    /// Unused cells to report for the file as a whole. Some are also reported for individual containers.
     pub(super) account: Account<At>,
     pub(super) names: BTreeSet<String>,
     pub(super) wrong_totals: Vec<Finding>,
@@ -56,10 +56,11 @@ pub(super) struct Reader<'a> {
     mapping: &'a Mapping,
     notation: Notation,
     positions: BTreeMap<EquipmentId, BTreeMap<Option<String>, usize>>,
-    /// Text about particular containers, which may be listed later. It is a remark if its meaning says so, and otherwise unread.
+    /// Notes about specific containers, deferred because the container may be listed later. Text is reported as unread
+    /// unless it is marked as a remark.
     mentions: Vec<(EquipmentId, Field<'a>)>,
     spent: usize,
-    /// The bytes of all references and further goods items.
+    /// Total size of all references and extra goods items.
     derived: usize,
 }
 
@@ -106,7 +107,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Keeps a text until all containers are known.
+    /// Defers a note about a container until all containers are known.
     fn mention(&mut self, id: EquipmentId, field: Field<'a>) -> Result<(), ListError> {
         if self.mentions.len() >= MENTIONS_MAX {
             let (what, limit) = (
@@ -119,7 +120,7 @@ impl<'a> Reader<'a> {
         self.spend(&[field])
     }
 
-    /// Gives fields to an entry's manifest, if it has one.
+    /// Adds fields to an entry's draft and returns the draft, or `None` if the entry has no valid container number.
     fn give(&mut self, entry: usize, fields: &[Field<'_>], source: Source) -> Result<Option<&mut Draft>, ListError> {
         self.spend(fields)?;
         let Ok((.., draft)) = &mut self.entries[entry].container else {
@@ -140,7 +141,7 @@ impl<'a> Reader<'a> {
         Ok(Some(draft))
     }
 
-    /// Remembers the texts that may be names, for erasure.
+    /// Collects text that may contain names, so that it can be found for erasure.
     fn remember(&mut self, fields: &[Field<'_>]) {
         use Column::{Address, Bill, Codes, HouseBill, Irrelevant, Party, Reference, Remarks, Unknown};
         for field in fields {
@@ -155,7 +156,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a sheet that has tables. `unit` is that of the cover sheets.
+    /// Reads a sheet that contains tables. `unit` is the default mass unit from the cover sheets.
     pub(super) fn tables(
         &mut self,
         number: usize,
@@ -219,7 +220,7 @@ impl<'a> Reader<'a> {
             return Err(ListError::layout(sheet, field.at.1, why));
         }
         self.remember(&walk.free);
-        // Free text is screened as a name, as long as there is little of it.
+        // Screen a limited amount of free text as party names.
         for field in walk.free.iter_mut().take(FREE_TEXTS_MAX) {
             field.meaning = Meaning::of(Column::Party(PartyRole::Other));
         }
@@ -278,7 +279,8 @@ impl<'a> Reader<'a> {
         check_labels(walk.block.len())
     }
 
-    /// Doubts the masses without a unit that are implausible for their container. One of several lots may be light.
+    /// Requires a review of implausible unitless masses. Uses each container's total, because a single lot may be
+    /// light.
     pub(super) fn check_units(&mut self) {
         for entries in self.positions.values() {
             let drafts = entries
@@ -293,7 +295,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Hands out the text about particular containers, once all are known.
+    /// Applies the deferred notes. Call after all containers are known.
     pub(super) fn settle_mentions(&mut self) -> Result<(), ListError> {
         for (id, field) in std::mem::take(&mut self.mentions) {
             let entries = Vec::from_iter(self.positions.get(&id).into_iter().flat_map(BTreeMap::values).copied());

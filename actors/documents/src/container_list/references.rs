@@ -1,4 +1,4 @@
-//! Which cells may hold a reference, and which of those may be personal.
+//! Heuristics for finding references in cells and deciding whether they may be personal data.
 
 use portcullis_domain::routing::references_in;
 
@@ -9,17 +9,18 @@ use super::values::is_common;
 use crate::several::digits;
 use crate::table::code;
 
-/// Words of headers over the numbers of cargo and its documents.
+/// Header words that indicate identifiers of cargo or its documents.
 const OF_CARGO: &str = "ref reference references booking bkg job file order po invoice lot batch sku article part bl bol mbl hbl lading \
     waybill seal mrn shipment consignment manifest container vessel feeder imo voyage visit yard";
-/// Words of headers over the numbers of people, companies and vehicles.
+/// Header words that indicate identifiers of people, companies or vehicles.
 const OF_PERSONS: &str = "phone tel telephone fax mobile email contact driver truck plate licence license passport tax vat eori account \
     customer client payer user by pin";
 
-/// The label of a text that has none, and only the usual words of a title.
+/// Fallback label for unlabelled text that contains only common title words.
 pub(super) const UNLABELLED: &str = "reference";
 
-/// Whether the values under a header or label may be personal. An unknown one is, unless it speaks of cargo.
+/// Returns whether values under a header or label may be personal data. An unknown header counts as personal unless it
+/// contains a cargo word.
 pub(super) fn may_be_personal(header: &str) -> bool {
     let words = words(super::values::cut(header, 200));
     let has = |list| words.iter().any(|word| among(list, word));
@@ -27,7 +28,7 @@ pub(super) fn may_be_personal(header: &str) -> bool {
     has(OF_PERSONS) || !(has(OF_CARGO) || Meaning::named(header).is_some_and(is_impersonal))
 }
 
-/// Whether a cell whose column does not say what it is may hold a reference. A date or a decimal amount does not.
+/// Returns whether a cell of unknown type may contain a reference. Dates and decimal amounts are excluded.
 pub(super) fn may_refer(text: &str) -> bool {
     let text = code(text);
     let is_amount = || {
@@ -43,7 +44,7 @@ pub(super) fn may_refer(text: &str) -> bool {
     !references_in(&text).is_empty() && !is_amount() && !is_date()
 }
 
-/// A text that is read only for its references, if it may have some.
+/// Wraps text in a field used only for reference extraction, or returns `None` if it cannot contain a reference.
 pub(super) fn stray<'a>(label: &'a str, text: &'a str, at: At) -> Option<Field<'a>> {
     may_refer(text).then(|| Field {
         meaning: Meaning::of(Column::Irrelevant),

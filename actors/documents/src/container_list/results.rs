@@ -1,4 +1,4 @@
-//! Reader of result lists: a row for each container, with the outcome of the port's present process and an optional date.
+//! Parses result lists: one row per container, with the outcome of the port's existing process and an optional date.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
@@ -11,7 +11,7 @@ use crate::table::{Table, TableError};
 const FILE_BYTES_MAX: usize = 1 << 20;
 const CELL_CHARS_MAX: usize = 40;
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// A result that is dated longer after the scan is probably about a visit that the cluster never saw.
+/// A result dated more than this many days after a scan probably belongs to a visit unknown to the cluster.
 const DAYS_AFTER_SCAN_MAX: u64 = 14;
 const OUTCOMES: [(ReferenceOutcome, &str); 3] = [
     (
@@ -28,7 +28,7 @@ const OUTCOMES: [(ReferenceOutcome, &str); 3] = [
 /// A row of a result list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResultRow {
-    /// Its line, from 1.
+    /// 1-based line number.
     pub line: u64,
     /// The container, result and date as written, truncated.
     pub cells: [String; 3],
@@ -39,20 +39,20 @@ pub struct ResultRow {
 /// The values of a valid row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedResult {
-    /// The container.
+    /// The container number.
     pub equipment: EquipmentId,
-    /// The outcome.
+    /// The outcome of the port's existing process.
     pub outcome: ReferenceOutcome,
     /// The local date, in days since 1970.
     day: Option<u64>,
 }
 
 impl ListedResult {
-    /// Chooses among a container's visits, each with the local time of its scan in milliseconds since 1970: the latest on or before
-    /// the row's date, or without a date the only one.
+    /// Selects the visit that this result refers to: the latest scanned on or before the row's date, or the only visit
+    /// if there is no date. Each visit has its local scan time in milliseconds since 1970.
     ///
     /// # Errors
-    /// If none or several match.
+    /// Fails unless exactly one visit matches.
     pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
         let age = |local_ms: u64| match self.day {
             Some(day) => day
@@ -75,7 +75,7 @@ impl ListedResult {
 /// Reads a CSV file or an Excel workbook.
 ///
 /// # Errors
-/// A message for the user, if it is no table with the required columns or exceeds a limit.
+/// Fails with a user-facing message if the file is not a table with the required columns or exceeds a limit.
 pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
     if bytes.len() > FILE_BYTES_MAX {
         return Err("the file is larger than 1 MiB; split it".to_owned());

@@ -13,7 +13,7 @@ const CLEAN: &str = "Container,Size type,Goods,HS code,Gross mass (kg),Consignee
     MSKU1234565,45G1,Cocoa,180400,800,Nordlicht GmbH,S1\n\
     CBHU6192031,22G1,,,9000,,\n";
 
-/// The containers of a list, without what depends on the file's bytes.
+/// Parses a list and strips the document metadata, which depends on the file's bytes.
 fn manifests(bytes: &[u8]) -> Vec<(String, Manifest)> {
     let list = read(bytes, || [0; 16]).unwrap_or_else(|error| panic!("{error}"));
     let containers = list.rows.into_iter().map(|row| row.container.unwrap());

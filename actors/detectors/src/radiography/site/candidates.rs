@@ -1,6 +1,7 @@
-//! Candidates: proposed windows with the features that a site model classifies.
+//! Extracts the features that a site model uses to classify proposed windows.
 //!
-//! No feature tells left from right, so a mirrored scan gives the same evidence and flips need no training.
+//! All features are left-right symmetric, so a mirrored scan gives the same evidence and training needs no flip
+//! augmentation.
 
 use std::f32::consts::TAU;
 use std::sync::LazyLock;
@@ -14,32 +15,32 @@ use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::grid::Grid;
 use crate::radiography::outline::Bounds;
 
-/// Features of a candidate.
+/// Number of features per candidate.
 pub const FEATURES: usize = 7 + 3 * MEASURES + 30 + 13 + 5 + 3 * 2 + 4 * 3 + MATCHES;
-/// A feature is `asinh` of its value in units of one over this.
+/// A feature is stored as `asinh(value) * FEATURE_SCALE`.
 const FEATURE_SCALE: f32 = 4_096.0;
-/// Beyond this distance from the ends of the container no fittings are in view, millimetres.
+/// Container fittings are visible only within this distance of either end.
 const ENDS_MM: f64 = 900.0;
-/// A matching patch lies at least this far away, millimetres.
+/// Minimum gap between a window and a matching patch.
 const APART_MM: f64 = 300.0;
-/// Directions in which the outline of an object is looked for.
+/// Number of rays cast to find an object's outline.
 const RAYS: usize = 16;
-/// Their sines and cosines.
+/// Sine and cosine of each ray's angle.
 static DIRECTIONS: LazyLock<[(f32, f32); RAYS]> =
     LazyLock::new(|| std::array::from_fn(|ray| libm::sincosf(TAU * (ray as f32 + 0.5) / RAYS as f32)));
-/// Contrasts are compared with each other after adding this, g/cm².
+/// Added to the denominator of contrast ratios, in g/cm².
 const NOISE: f32 = 1.0;
 
 /// A window that may show a hidden object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// Where it is in the image.
+    /// Position in the image.
     pub bounds: Bounds,
-    /// Compressed, so that a contrast of 100 g/cm² counts for little more than one of 50.
+    /// Feature values, compressed so that a contrast of 100 g/cm² is only slightly above one of 50.
     pub features: [i16; FEATURES],
 }
 
-/// The candidates of a scene whose bounds are `wanted`, each with its window.
+/// Returns the candidates whose bounds pass `filter`, each with its window.
 pub(in crate::radiography) fn find(
     grid: &Grid,
     scene: &Scene,
@@ -78,7 +79,7 @@ pub(in crate::radiography) fn find(
     found
 }
 
-/// Size and place of the window, and how dark it is there.
+/// Returns the window's size, position and local attenuation.
 fn setting(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f64)) -> [f32; 7] {
     let scene = planes.scene;
     let from_end = scene.from_end[window.columns.start].min(scene.from_end[window.columns.end - 1]);
@@ -102,7 +103,7 @@ fn setting(planes: &Planes<'_>, window: &Window, (width_mm, height_mm): (f64, f6
     ]
 }
 
-/// Contrast against each side, at the edge of the window and further out.
+/// Appends the contrast against each side, both at the window's edge and further out.
 fn contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
     let deep = depth((window.columns.len(), window.rows.len()));
     let closed = Blocks::of(&planes.closed, window, 1, deep);
@@ -119,7 +120,8 @@ fn contrasts(planes: &Planes<'_>, window: &Window, values: &mut Vec<f32>) {
     values.extend([residual.inside(), planes.top_hat.mean(window)]);
 }
 
-/// An added object leaves the texture of the goods as it is; an honest package has its own.
+/// Returns texture features. An added object leaves the texture of the goods unchanged, whereas an ordinary package has
+/// its own texture.
 fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
     let deep = depth((window.columns.len(), window.rows.len()));
     let blocks = |sums| Blocks::of(sums, window, 2, deep);
@@ -148,7 +150,7 @@ fn texture(planes: &Planes<'_>, window: &Window) -> [f32; 13] {
     ]
 }
 
-/// The strongest thin lines through the middle of the window, against those of the whole image and of the same rows.
+/// Compares the strongest thin lines through the window's centre with those in the whole image and at the same height.
 fn lines(planes: &Planes<'_>, window: &Window, usual: f32) -> [f32; 5] {
     let [level, tilted] = &planes.ridges;
     let middle = window.columns.start.midpoint(window.columns.end);
@@ -173,7 +175,8 @@ fn lines(planes: &Planes<'_>, window: &Window, usual: f32) -> [f32; 5] {
     ]
 }
 
-/// How far the thinnest and the thickest tenth of the window lie from its median, and that median over the one around it.
+/// Returns the distances from the window's median to its 10th and 90th percentiles, and its median minus that of its
+/// surroundings.
 fn spread(field: &Field, window: &Window) -> [f32; 3] {
     let step = (window.columns.len() * window.rows.len() / 48) | 1;
     let (first, top, height) = (window.columns.start, window.rows.start, window.rows.len());
@@ -195,8 +198,8 @@ fn spread(field: &Field, window: &Window) -> [f32; 3] {
     ]
 }
 
-/// Whether something with a closed outline lies here, of whatever shape: the steepest fall along rays from the middle, as
-/// its least, lower quartile and median over the rays, and the median rise.
+/// Measures whether the window contains a closed outline of any shape. Finds the steepest fall and rise along each ray
+/// from the centre. Returns the second-smallest, lower-quartile and median fall, and the median rise.
 fn outline(field: &Field, window: &Window) -> [f32; 4] {
     let half = (window.columns.len() as f32 / 2.0, window.rows.len() as f32 / 2.0);
     let middle = (window.columns.start as f32 + half.0, window.rows.start as f32 + half.1);

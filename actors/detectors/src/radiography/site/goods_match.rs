@@ -1,4 +1,4 @@
-//! Whether a load looks like the declared goods: nearest neighbours among the site's own scans, by HS heading.
+//! Checks a load against its declared HS heading by nearest-neighbour search over the site's own scans.
 
 use std::collections::BTreeMap;
 
@@ -10,35 +10,37 @@ use super::Line;
 use crate::radiography::signature::{COMPONENTS, Signature};
 use crate::tree::{put_list, take_list};
 
-/// The most reference scans of a model.
+/// Maximum number of reference scans in a model.
 pub const REFERENCES_MAX: usize = 20_000;
-/// A heading with fewer reference scans is not judged.
+/// Minimum number of reference scans needed to assess a heading.
 pub const HEADING_MIN: usize = 3;
-/// A load is of one heading if that has this share of its mass.
+/// Share of the mass that a heading needs to represent the whole load.
 const DOMINANT: f64 = 0.8;
-/// Distances are means over so many nearest references.
+/// Number of nearest references over which distances are averaged.
 const NEAREST: usize = 2;
 /// Added to distances before they are compared, in within-heading deviations.
 const NEAR: f64 = 0.1;
-/// Share of the undeclared goods that are others in the place of the declared ones; the rest do not change how a load looks.
+/// Share of undeclared-goods cases in which other goods replace the declared ones. The remaining cases do not change
+/// the load's appearance.
 const EXCHANGED: f64 = 0.5;
-/// One heading covers many kinds of packing, so no likelihood ratio is trusted beyond this.
+/// Cap on the likelihood ratio, because one heading covers many kinds of packing.
 const RATIO_MAX: f64 = 50.0;
 
-/// What goods look like at a site.
+/// A site's reference signatures and calibration for goods matching.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GoodsMatch {
-    /// Honest scans with their four-digit headings, each of another shipment than the others of its heading.
+    /// Four-digit headings and signatures of compliant scans, at most one per shipment and heading.
     pub references: Vec<(u16, Signature)>,
-    /// How much each component varies within a heading, thousandths of its unit.
+    /// Within-heading deviation of each component, in thousandths of its unit.
     pub deviations: [i32; COMPONENTS],
-    /// From a score to the likelihood ratio of other goods.
+    /// Maps a score to the likelihood ratio that the goods differ from those declared.
     pub calibration: Line,
-    /// A score from here on is a finding, thousandths.
+    /// Minimum score for a mismatch finding, in thousandths.
     pub mismatch: i32,
 }
 
-/// The four-digit Harmonised System heading of most of the declared mass; none for mixed, uncoded or no goods.
+/// Returns the four-digit Harmonised System heading of most of the declared mass, or `None` if the goods are mixed,
+/// uncoded or absent.
 pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
     let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
@@ -54,7 +56,7 @@ pub fn declared_heading(manifest: &Manifest) -> Option<u16> {
 }
 
 impl GoodsMatch {
-    /// The headings that it judges, in ascending order.
+    /// Returns the headings that have enough reference scans, in ascending order.
     pub fn headings(&self) -> Vec<u16> {
         let mut counts: BTreeMap<u16, usize> = BTreeMap::new();
         self.references
@@ -64,8 +66,8 @@ impl GoodsMatch {
         counts.into_keys().collect()
     }
 
-    /// Natural logarithm of how much nearer a load is to other goods than to those of a heading, and the nearest other heading.
-    /// Only the references at the positions that are `used` count. None if too few are left.
+    /// Returns `ln(distance to heading / distance to other headings)` for a load, and the nearest other heading. Uses
+    /// only references whose index passes `include`, and returns `None` if too few remain.
     pub fn score(&self, load: &Signature, heading: u16, used: &dyn Fn(usize) -> bool) -> Option<(f64, u16)> {
         let weights = self
             .deviations
@@ -86,7 +88,8 @@ impl GoodsMatch {
             .then(|| (libm::log((own + NEAR) / (other + NEAR)), nearest[1][0].1))
     }
 
-    /// The natural-log likelihood ratio for undeclared goods, with a finding if the load does not match; or why it is not judged.
+    /// Returns the natural-log likelihood ratio for undeclared goods, with a finding if the load does not match. The
+    /// error explains why the load cannot be assessed.
     pub(in crate::radiography) fn weigh(
         &self,
         load: &Signature,

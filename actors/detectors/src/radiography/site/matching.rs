@@ -1,32 +1,32 @@
-//! Patch matching: a window and its surroundings are compared with every other place at the same height.
+//! Patch matching: compares a window and its surroundings with every other position at the same height.
 //!
-//! Where the surroundings match and the window does not, something was added.
+//! If the surroundings match but the window does not, an object has been added.
 
 use multiversion::multiversion;
 
 use crate::radiography::anomaly::field::{Field, Window};
 
-/// Features of [`Rows::compare`].
+/// Number of features returned by [`RowMajorField::compare`].
 pub(super) const MATCHES: usize = 10;
-/// Where a patch is sampled, as shares of the window; the first and the last two lie outside it.
+/// Sample positions inside the window, as fractions of its size. Two more samples lie outside it on each side.
 const INSIDE: [f32; 4] = [0.14, 0.38, 0.62, 0.86];
-/// Rows that a match may lie higher or lower.
+/// Vertical offsets at which a match is tried.
 const LIFTS: [isize; 3] = [-2, 0, 2];
-/// Columns that repeat the edge on each side.
+/// Number of times the edge column is repeated on each side.
 const PADDING: usize = 16;
-/// Matches by the surroundings that are asked.
+/// Number of best matches of the surrounding ring that the window is compared with.
 const ASKED: usize = 3;
-/// Differences are compared with each other after adding this, g/cm².
+/// Added to the denominator of difference ratios, in g/cm².
 const NOISE: f32 = 1.0;
 
-/// A field row after row, so that a patch slides along contiguous memory.
+/// A row-major copy of a field, so that a patch slides along contiguous memory.
 pub(super) struct Rows {
     columns: usize,
     rows: usize,
     values: Vec<f32>,
 }
 
-/// A point of a patch: its column from the padded left edge of the window, its row, and its value.
+/// One point of a patch. `column` is relative to the window's padded left edge.
 struct Sample {
     column: usize,
     row: isize,
@@ -34,7 +34,7 @@ struct Sample {
     inside: bool,
 }
 
-/// Another place: its first column, and by how many rows it is shifted.
+/// First column and row shift of a match.
 type Place = (usize, isize);
 
 impl Rows {
@@ -80,14 +80,14 @@ impl Rows {
         samples
     }
 
-    /// How a window differs from the place that matches all of its patch best, and from those that match its surroundings
-    /// best. Places within `apart` columns of it are left out.
+    /// Returns features that compare a window with the best match of its whole patch and the best matches of its
+    /// surroundings. Skips positions within `min_gap` columns of the window.
     pub(super) fn compare(&self, window: &Window, apart: usize) -> [f32; MATCHES] {
         let samples = self.samples(window);
         let inner = (INSIDE.len() * INSIDE.len()) as f32;
         let outer = samples.len() as f32 - inner;
         let places = self.columns + 1 - window.columns.len();
-        // For each first column, the best lift by the surroundings and by the whole patch.
+        // The best row shift for each start column, matching on the surroundings and on the whole patch.
         let mut by_ring = vec![(f32::INFINITY, 0); places];
         let mut by_all = by_ring.clone();
         for lift in LIFTS {
@@ -145,17 +145,17 @@ impl Rows {
     }
 }
 
-/// A patch less another one, g/cm².
+/// The difference between two patches, in g/cm².
 struct Difference {
-    /// Mean and lower quartile in the window.
+    /// Mean difference inside the window.
     excess: f32,
     low: f32,
-    /// Mean size and median around it.
+    /// Mean absolute difference in the surrounding ring.
     ring: f32,
     offset: f32,
 }
 
-/// The place with the least distance, which is struck out with those within `reach` of it.
+/// Returns the position with the smallest distance, and excludes it and all others within `radius` from later calls.
 fn take_best(distances: &mut [(f32, isize)], reach: usize) -> Option<Place> {
     let all = distances.iter().copied().enumerate();
     let (column, (distance, lift)) = all.min_by(|a, b| a.1.0.total_cmp(&b.1.0))?;
@@ -164,7 +164,7 @@ fn take_best(distances: &mut [(f32, isize)], reach: usize) -> Option<Place> {
     distance.is_finite().then_some((column, lift))
 }
 
-/// Sums of absolute differences around the window and in it, for each first column.
+/// Returns the sums of absolute differences around and inside the window, for each start column.
 #[multiversion(targets("x86_64+avx2"))]
 fn distances(rows: &Rows, samples: &[Sample], lift: isize, places: usize) -> [Vec<f32>; 2] {
     let mut sums = [vec![0.0; places], vec![0.0; places]];

@@ -1,36 +1,36 @@
-//! The cargo space in the forms that candidates are proposed and described from.
+//! Filtered images of the cargo space, used to propose candidates and compute their features.
 
 use std::ops::Range;
 
 use crate::radiography::anomaly::field::{Field, Sums, Window};
 use crate::radiography::anomaly::scene::Scene;
 
-/// Objects narrower than twice this are removed by the opening, millimetres.
+/// Half-width of the morphological opening, which removes objects narrower than its full width.
 const HALF_OPENING_MM: f64 = 600.0;
-/// Half the length of a ridge, and the distance of the rows that it is compared with, millimetres.
+/// Half the length of a ridge, and its distance from the comparison rows.
 const RIDGE_MM: (f64, f64) = (240.0, 70.0);
-/// No cell counts for more in a ridge, g/cm².
+/// Cap on one cell's contribution to a ridge, in g/cm².
 const RIDGE_MAX: f32 = 15.0;
-/// Rows for each column of the tilted ridges.
+/// Slopes of the tilted ridges, in rows per column.
 const SLOPES: [f32; 6] = [-0.45, -0.28, -0.13, 0.13, 0.28, 0.45];
 
-/// Areal mass, g/cm², in several forms, each with its summed-area table.
+/// Filtered versions of the areal mass in g/cm², mostly as summed-area tables.
 pub(super) struct Planes<'a> {
     pub(super) scene: &'a Scene,
-    /// As measured.
+    /// Areal mass as measured.
     pub(super) open: Sums,
-    /// With the gaps between packages closed.
+    /// Areal mass with the gaps between packages closed.
     pub(super) closed: Sums,
-    /// What the most similar columns do not explain.
+    /// Areal mass not explained by the most similar columns.
     pub(super) residual: Sums,
     pub(super) residual_size: Sums,
-    /// What rises above the goods to its left and right: a top-hat transform.
+    /// Top-hat transform: the excess over the goods to the left and right.
     pub(super) top_hat: Sums,
-    /// Size of the gradient along the container, and downwards.
+    /// Magnitude of the horizontal and vertical gradients.
     pub(super) gradients: [Sums; 2],
-    /// Size of the mixed derivative: level and upright edges have none.
+    /// Magnitude of the mixed derivative, which is zero at horizontal and vertical edges.
     pub(super) oblique: Sums,
-    /// Level and tilted thin lines.
+    /// Filter responses to horizontal and tilted thin lines.
     pub(super) ridges: [Field; 2],
     /// Means of 3 x 3 cells of `open`, `closed` and `residual`.
     pub(super) smooth: [Field; 3],
@@ -76,7 +76,8 @@ impl<'a> Planes<'a> {
 pub(super) struct Blocks(pub(super) [[f32; 3]; 3]);
 
 impl Blocks {
-    /// The blocks lie `gap` cells away and are `depth` cells deep. One outside the field is replaced by its opposite.
+    /// Computes the means of blocks that are `gap` cells from the window and `depth` cells deep. A block outside the
+    /// field is replaced by the opposite block.
     pub(super) fn of(sums: &Sums, window: &Window, gap: usize, depth: (usize, usize)) -> Self {
         let (columns, rows) = sums.size();
         let (across, bands) = (
@@ -99,13 +100,14 @@ impl Blocks {
         self.0[1][1]
     }
 
-    /// The mean of the four blocks at its sides.
+    /// Returns the mean of the four side blocks.
     #[inline]
     pub(super) fn around(&self) -> f32 {
         0.25 * (self.0[0][1] + self.0[2][1] + self.0[1][0] + self.0[1][2])
     }
 
-    /// Contrast against the thicker and the thinner neighbour in its rows, and against those above and below.
+    /// Returns the contrast against the thicker and the thinner horizontal neighbour, then against the blocks above and
+    /// below.
     #[inline]
     pub(super) fn contrasts(&self) -> [f32; 4] {
         let [[_, left, _], [above, inside, below], [_, right, _]] = self.0;
@@ -117,8 +119,8 @@ impl Blocks {
         ]
     }
 
-    /// Contrast that no sum of a row profile and a column profile explains, towards each corner: rails, layers, gaps and
-    /// the slope of the fan beam all cancel. Upper corners first, the lesser of each pair first.
+    /// Returns the contrast towards each corner after removing row and column profiles, which cancels rails, layers,
+    /// gaps and the fan beam's slope. The upper pair comes first, and each pair is in ascending order.
     #[inline]
     pub(super) fn corners(&self) -> [f32; 4] {
         let towards = |side: usize, end: usize| self.0[1][1] - self.0[side][1] - self.0[1][end] + self.0[side][end];
@@ -127,13 +129,13 @@ impl Blocks {
     }
 }
 
-/// [`f32::max`] in one instruction, where `best` is a number.
+/// A single-instruction [`f32::max`]. `best` must not be NaN.
 #[inline(always)]
 pub(super) fn greater(best: f32, other: f32) -> f32 {
     if other > best { other } else { best }
 }
 
-/// Start and end of the blocks before a range, of the range, and of the block after it.
+/// Returns the start and end of the block before `range`, of `range` itself, and of the block after it.
 #[inline(always)]
 fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize, usize); 3] {
     let before = (range.start.saturating_sub(gap + depth), range.start.saturating_sub(gap));
@@ -147,7 +149,8 @@ fn thirds(range: &Range<usize>, gap: usize, depth: usize, end: usize) -> [(usize
     }
 }
 
-/// Thin lines, as of a tilted bar: the mean height above the rows on both sides, along level lines and along the best tilted one.
+/// Detects thin lines such as a tilted bar. Returns the mean excess over the rows on both sides, along a horizontal
+/// line and along the best tilted line.
 fn ridges(scene: &Scene) -> [Field; 2] {
     let (mass, (half, across)) = (&scene.mass, scene.cells(RIDGE_MM));
     let (last_column, last_row) = (mass.columns - 1, mass.rows - 1);

@@ -1,12 +1,12 @@
 //! Region proposals: the windows of each size that stand out most from the clutter at their height.
 //!
-//! Nothing here is trained. A fixed number of windows goes on to the classifier, so the examples of a scan are small and
-//! include all its hard negatives.
+//! This stage is untrained. It passes a fixed number of windows to the classifier, so each scan yields a small set of
+//! training examples that includes all its hard negatives.
 
 use super::planes::{Blocks, Planes, greater};
 use crate::radiography::anomaly::field::{Field, Window, quantile};
 
-/// Width and height of the windows, millimetres.
+/// Window widths and heights.
 pub(super) const SIZES_MM: [(f64, f64); 10] = [
     (110.0, 110.0),
     (210.0, 180.0),
@@ -19,33 +19,32 @@ pub(super) const SIZES_MM: [(f64, f64); 10] = [
     (840.0, 540.0),
     (1_260.0, 750.0),
 ];
-/// Ways to measure how a window stands out.
+/// Number of contrast measures per window.
 pub(super) const MEASURES: usize = 4;
-/// Windows that are proposed for each size and measure.
+/// Number of windows proposed for each size and measure.
 const PROPOSED: usize = 12;
-/// Clutter is this quantile of the size of a measure, and no less than the floor, g/cm².
+/// The quantile of absolute contrast that defines clutter, and a floor in g/cm² that is added to it.
 const CLUTTER: (f32, f32) = (0.75, 0.7);
-/// Less salience is not worth a proposal.
 const SALIENT: f32 = 0.3;
-/// A rival lies at least this far beyond a window, millimetres: what is nearer may be the same object.
+/// Minimum gap to a competing window. Closer windows may show the same object.
 const APART_MM: f64 = 450.0;
 
 /// Every window of one size, on a grid of positions.
 pub(super) struct Sweep {
     pub(super) size: (usize, usize),
     stride: (usize, usize),
-    /// Grid columns to the nearest rival.
+    /// Minimum distance to a competing window, in grid columns.
     apart: usize,
     measures: [Measure; MEASURES],
 }
 
-/// One measure of all windows of a sweep.
+/// One contrast measure, evaluated for every window of a sweep.
 struct Measure {
-    /// g/cm².
+    /// In g/cm².
     contrast: Field,
-    /// By row of the grid.
+    /// Indexed by grid row.
     clutter: Vec<f32>,
-    /// The highest signal-to-clutter ratios, by grid column and row, the highest first.
+    /// The top signal-to-clutter ratios with their grid column and row, highest first.
     peaks: Vec<(f32, (usize, usize))>,
 }
 
@@ -56,7 +55,7 @@ impl Measure {
             quantile(&mut sizes.collect::<Vec<_>>(), CLUTTER.0) + CLUTTER.1
         };
         let clutter: Vec<f32> = (0..contrast.rows).map(clutter_at).collect();
-        // The root is a compromise: busy rows must neither take all proposals nor get none.
+        // The square root is a compromise: cluttered rows should get some proposals, but not all.
         let salience = contrast.with(|column, row| contrast.at(column, row) / clutter[row].sqrt());
         let is_peak = |&(column, row): &(usize, usize)| {
             let own = salience.at(column, row);
@@ -87,7 +86,7 @@ impl Measure {
 }
 
 impl Sweep {
-    /// None if the window does not fit into the cargo space.
+    /// Returns `None` if the window does not fit in the cargo space.
     pub(super) fn of(planes: &Planes<'_>, size_mm: (f64, f64)) -> Option<Self> {
         let (scene, size) = (planes.scene, planes.scene.cells(size_mm));
         let stride = ((size.0 / 4).max(2), (size.1 / 4).max(1));
@@ -100,7 +99,7 @@ impl Sweep {
             let [beside, other_side, above, below] = blocks.contrasts();
             let middle = (window.columns.start + size.0 / 2, window.rows.start + size.1 / 2);
             let measured = [
-                // A bar is long, and seldom level.
+                // Elongated windows target bars, which are rarely horizontal.
                 if size.0 > 3 * size.1 {
                     planes.ridges[1].at(middle.0, middle.1)
                 } else {
@@ -120,7 +119,7 @@ impl Sweep {
         })
     }
 
-    /// The grid positions of the proposed windows.
+    /// Returns the grid positions of the proposed windows.
     pub(super) fn proposed(&self) -> Vec<(usize, usize)> {
         let peaks = self.measures.iter().flat_map(|measure| &measure.peaks);
         let mut positions: Vec<(usize, usize)> = peaks.map(|(_, at)| *at).collect();
@@ -133,8 +132,9 @@ impl Sweep {
         Window::at((column * self.stride.0, row * self.stride.1), self.size)
     }
 
-    /// For each measure: the contrast of a window against the clutter at its height, against its best rival at that height,
-    /// and against the third-best peak anywhere else. Honest structure repeats; a hidden object has no rival.
+    /// Returns three ratios per measure: the window's contrast relative to the clutter at its height, to the strongest
+    /// competing window at that height, and to the third-best peak elsewhere. Normal structure repeats, whereas a
+    /// hidden object is unique.
     pub(super) fn standing(&self, (column, row): (usize, usize)) -> impl Iterator<Item = f32> {
         self.measures.iter().flat_map(move |measure| {
             let Measure { contrast, clutter, .. } = measure;
@@ -157,7 +157,7 @@ impl Sweep {
     }
 }
 
-/// How deep the blocks around a window are, in cells.
+/// Returns the depth of the blocks around a window, in cells.
 pub(super) fn depth((width, height): (usize, usize)) -> (usize, usize) {
     ((width / 2).clamp(3, 8), (height / 2).clamp(2, 6))
 }

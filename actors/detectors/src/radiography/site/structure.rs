@@ -1,4 +1,4 @@
-//! Pictures of the parts of a container that are alike from one to the next, at a size and orientation that do not depend on the scan.
+//! Extracts pictures of standard container parts from a scan, normalised to a fixed size and orientation.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
@@ -8,24 +8,24 @@ use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
 use crate::radiography::locate::{Body, Side};
 
-/// Columns of a picture, across the part: from the outer end inwards, or from above the floor downwards. Their width in millimetres.
+/// Columns run across the part: inwards from the outer end, or downwards from just above the floor.
 pub(super) const COLUMNS: usize = 26;
 const COLUMN_MM: f64 = 30.0;
-/// Rows of a picture, along the part: from the roof to the floor, or from end to end.
+/// Rows run along the part: from roof to floor, or from end to end.
 pub(super) const ROWS: usize = 80;
-/// Columns that show an end wall, and a floor. Further down, the trailer is in the way.
+/// Number of columns that show an end wall or a floor. The trailer obscures anything further below the floor.
 const WALL_DEPTH: usize = 18;
 const FLOOR_DEPTH: usize = 8;
-/// The picture of a floor begins so many columns above its upper edge.
+/// Number of columns by which a floor picture extends above the floor's upper edge.
 const ABOVE_FLOOR: f64 = 2.0;
-/// That edge is looked for within so many cells of the level one, and is where this much is added, g/cm².
+/// Search radius around the nominal floor edge in cells, and the rise in areal mass that marks the edge in g/cm².
 const EDGE: (usize, f32) = (6, 5.0);
-/// It is smoothed over so many rows to each side, so that it does not follow a package.
+/// Radius, in rows, of the median filter that stops the floor edge from following a package.
 const EDGE_REACH: usize = 7;
-/// A cell of a floor is as thick as all but this share of its length, which leaves out the cross members.
+/// Quantile of the areal mass along a floor cell, low enough to exclude the cross members.
 const BETWEEN_MEMBERS: f32 = 0.3;
 
-/// A part of a container that a site model compares with honest ones.
+/// A container part that a site model compares with the same part of compliant containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Structure {
@@ -40,7 +40,7 @@ pub enum Structure {
 impl Structure {
     pub(in crate::radiography) const ALL: [Self; 3] = [Self::ReeferUnit, Self::Floor, Self::EndWall];
 
-    /// In words.
+    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::ReeferUnit => "reefer unit",
@@ -54,30 +54,30 @@ impl Structure {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StructurePicture {
     pub(in crate::radiography) structure: Structure,
-    /// Areal mass in g/cm², column after column.
+    /// Areal mass in g/cm², in column-major order.
     cells: Box<[u8; COLUMNS * ROWS]>,
-    /// Columns that show it; the others show the load or the trailer.
+    /// Number of columns that show the structure. The rest show the load or the trailer.
     depth: u8,
 }
 
-/// Where a structure is in the grid.
+/// The location of a structure in the scan grid.
 pub(in crate::radiography) struct Mounting<'a> {
     pub(in crate::radiography) structure: Structure,
     grid: &'a Grid,
     body: &'a Body,
     along: Along,
-    /// Columns of the picture that show it.
+    /// Number of picture columns that show the structure.
     depth: usize,
 }
 
 enum Along {
     End(Side),
-    /// With the row of the grid at which the floor begins, for each row of the picture.
+    /// Holds the grid row of the floor edge for each picture row.
     Floor(Vec<f32>),
 }
 
 impl<'a> Mounting<'a> {
-    /// The reefer unit, and the floors and end walls if the container is `empty`, as far as they are in the image.
+    /// Locates the visible structures: the reefer unit and, if the container is `empty`, the floors and end walls.
     pub(in crate::radiography) fn all(grid: &'a Grid, load: &Load, empty: bool) -> Vec<Self> {
         let mut all = Vec::from_iter(Self::of_unit(grid, load));
         let bodies = grid.vehicle().into_iter().flat_map(|vehicle| &vehicle.bodies);
@@ -105,7 +105,7 @@ impl<'a> Mounting<'a> {
         all
     }
 
-    /// None without a unit, or if its outer end is not in the image.
+    /// Returns `None` if there is no reefer unit or its outer end is outside the image.
     fn of_unit(grid: &'a Grid, load: &Load) -> Option<Self> {
         let (first, end) = load.machinery?;
         let body = grid.body_at(first as f64)?;
@@ -124,7 +124,7 @@ impl<'a> Mounting<'a> {
         })
     }
 
-    /// The position in the grid of one in the picture, both in cells.
+    /// Converts picture coordinates to grid coordinates, both in cells.
     fn in_grid(&self, column: f64, row: f64) -> (f64, f64) {
         let (Body { columns, rows, .. }, (width, height)) = (self.body, self.grid.cell_mm());
         let (inwards, down) = (column * COLUMN_MM / width, row * *rows as f64 / ROWS as f64);
@@ -162,7 +162,7 @@ impl<'a> Mounting<'a> {
         }
     }
 
-    /// Left, top, width and height of a window of the picture, millimetres from the first cell of the grid.
+    /// Returns the left, top, width and height of a picture window, in millimetres relative to the first grid cell.
     pub(in crate::radiography) fn bounds_mm(&self, window: &Window) -> [f64; 4] {
         let (one, top) = self.in_grid(window.columns.start as f64, window.rows.start as f64);
         let (other, bottom) = self.in_grid(window.columns.end as f64, window.rows.end as f64);
@@ -176,7 +176,7 @@ impl<'a> Mounting<'a> {
     }
 }
 
-/// Areal mass in one row of the grid, over the length of one row of a floor's picture.
+/// Returns the areal mass of a grid `row` within one lengthwise `slice` of the floor, excluding cross members.
 fn between_members(grid: &Grid, body: &Body, slice: usize, row: usize) -> Option<f32> {
     let border = |slice: usize| body.columns.start + slice * body.columns.len() / ROWS;
     let columns = border(slice)..border(slice + 1).max(border(slice) + 1);
@@ -184,13 +184,14 @@ fn between_members(grid: &Grid, body: &Body, slice: usize, row: usize) -> Option
     (!cells.is_empty()).then(|| quantile(&mut cells, BETWEEN_MEMBERS))
 }
 
-/// What also shows above the floor stands beside the container, or in its cargo space, which has a search of its own.
+/// Subtracts objects that also appear above the floor. They are either beside the container or in the cargo space,
+/// which is searched separately.
 fn without_side_guides(floor: &Field) -> Field {
     let bare = quantile(&mut floor.column(0).to_vec(), 0.5);
     floor.with(|column, row| floor.at(column, row) - (floor.at(0, row) - bare).max(0.0))
 }
 
-/// A floor sags, and a truck pitches during the scan, so the edge is not level.
+/// Traces the floor's upper edge, which is not level because floors sag and trucks pitch during the scan.
 fn floor_edge(grid: &Grid, body: &Body) -> Vec<f32> {
     let first = body.rows - EDGE.0;
     let found = |slice: usize| {
@@ -204,18 +205,18 @@ fn floor_edge(grid: &Grid, body: &Body) -> Vec<f32> {
 }
 
 impl StructurePicture {
-    /// Columns that show the structure.
+    /// Returns the number of columns that show the structure.
     pub(super) fn depth(&self) -> usize {
         usize::from(self.depth).min(COLUMNS)
     }
 
-    /// Areal mass of a cell, or of the nearest one, g/cm².
+    /// Returns a cell's areal mass in g/cm², clamping the coordinates to the picture.
     #[inline]
     pub(super) fn at(&self, column: usize, row: usize) -> f32 {
         f32::from(self.cells[column.min(COLUMNS - 1) * ROWS + row.min(ROWS - 1)])
     }
 
-    /// With its rows in the opposite order.
+    /// Returns a copy with the rows in reverse order.
     pub(super) fn reversed(&self) -> Self {
         let mut reversed = self.clone();
         reversed.cells.chunks_exact_mut(ROWS).for_each(<[u8]>::reverse);

@@ -1,7 +1,8 @@
-//! A reefer unit, a floor or an end wall against the honest ones of its site.
+//! Compares a reefer unit, floor or end wall with reference pictures of the site's compliant containers.
 //!
-//! Parts of one make are alike. Each reference is registered to the picture, because speed, tilt and the height of the trailer differ
-//! from scan to scan. The best few say what each cell should hold, and the score is that of the block with the most mass beyond that.
+//! Parts of the same make look alike. Each reference is first aligned with the picture (image registration), because
+//! speed, tilt and trailer height vary between scans. The best-fitting references predict each cell's mass, and the
+//! block that exceeds the prediction most determines the score.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
@@ -10,44 +11,45 @@ use super::structure::{ROWS, Structure, StructurePicture};
 use crate::radiography::anomaly::field::{Field, Sums, Window, quantile};
 use crate::tree::{put_list, take_list};
 
-/// The fewest shipments that calibrate a comparison, and the most pictures that are kept.
+/// Minimum number of shipments needed for calibration.
 const SHIPMENTS_MIN: usize = 8;
 const REFERENCES_MAX: usize = 48;
-/// Rows at each end that show the frame.
+/// Number of rows at each end that show the container frame.
 const FRAME: usize = 4;
-/// In registration a cell counts for at most this, g/cm², so that a package does not pull the reference aside.
+/// Cap on one cell's registration error in g/cm², so that a hidden package does not distort the alignment.
 const MISFIT_MAX: f32 = 12.0;
 /// Scanners differ in their grey scale by at most this factor.
 const GAIN_MAX: f32 = 1.5;
-/// A block is as thick as all but this share of its cells. The score of the large one is raised by the second number.
+/// The quantile of its cells that represents a block's excess mass.
 const THINNER: f32 = 0.3;
 const LARGE: f32 = 1.3;
-/// Thick parts vary more from one container to the next: by this share for each g/cm².
+/// Relative increase in variation per g/cm². Thick parts vary more between containers.
 const VARYING: f32 = 0.02;
-/// So many references predict a picture.
+/// Number of references used to predict a picture.
 const NEAREST: usize = 3;
-/// Natural-log weight of one rank, 3 dB, and the most that a structure weighs, 15 dB.
+/// Weight per unit of rank (3 dB) and maximum weight of a structure (15 dB), as natural logs.
 const WEIGHT: (f64, f64) = (0.69, 3.45);
 
-/// How the pictures of a structure are compared.
+/// Comparison parameters for one kind of structure.
 struct Layout {
-    /// Columns that are left out at the outside, and at the inside: the corner post, and a bulkhead.
+    /// Number of columns skipped on the outside (corner post) and the inside (bulkhead).
     margins: (usize, usize),
-    /// Columns and rows of the blocks: a few packets, and a filled cavity.
+    /// Block sizes as (columns, rows): one for a few packets, one for a filled cavity.
     blocks: [(usize, usize); 2],
-    /// The rank that weighs nothing. Packets stand out from sheet metal and timber far more than honest ones differ, so for
-    /// those it is 1, and they take little of the hold rate.
+    /// The rank with zero weight. It is 1 for sheet metal and timber, where packets stand out far beyond normal
+    /// variation, so these structures add little to the hold rate.
     neutral: f64,
-    /// One rank reaches from the median of honest scores to this quantile, and is at least the second number, g/cm².
+    /// (Quantile, minimum in g/cm²). One unit of rank is the distance from the median compliant score to that quantile,
+    /// but at least the minimum.
     rank: (f32, f64),
 }
 
 impl Layout {
     fn of(structure: Structure) -> Self {
         let (margins, blocks, neutral, rank) = match structure {
-            // A few alike references understate how much units differ.
+            // The minimum guards against a few similar references understating the variation between units.
             Structure::ReeferUnit => ((4, 2), [(5, 6), (7, 10)], 0.0, (0.9, 4.0)),
-            // The few trailers that reach up into the floor would make up the highest tenth.
+            // Use a lower quantile: the few trailers that overlap the floor would dominate the top decile.
             Structure::Floor => ((2, 0), [(4, 3), (5, 6)], 1.0, (0.75, 5.0)),
             Structure::EndWall => ((4, 2), [(4, 10), (6, 20)], 1.0, (0.9, 2.5)),
         };
@@ -60,29 +62,30 @@ impl Layout {
     }
 }
 
-/// Honest pictures of one structure, and how much they differ from each other.
+/// Reference pictures of one structure from compliant containers, with a calibration of their normal variation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::radiography) struct StructureMatch {
     pub(in crate::radiography) structure: Structure,
     references: Vec<StructurePicture>,
-    /// From a score to its rank among honest ones, less the neutral one. Their median has rank 0.
+    /// Maps a score to its rank among compliant pictures (0 at their median), minus the neutral rank.
     ranking: Line,
 }
 
 /// The block of a picture that exceeds its references most.
 pub(in crate::radiography) struct Added {
     pub(crate) window: Window,
-    /// g/cm².
+    /// Excess areal mass, in g/cm².
     pub(crate) areal: f32,
     score: f32,
 }
 
-/// Where the cells of a picture lie in a reference: shift and stretch inwards, shift and stretch downwards, and lean, each in steps.
+/// Maps picture cells to reference cells. The parameters, in search steps, are inward shift and stretch, downward shift
+/// and stretch, and shear.
 #[derive(Clone, Copy)]
 struct Warp([f32; 5]);
 
 impl Warp {
-    /// The most steps of each kind.
+    /// Maximum magnitude of each parameter.
     const REACH: [f32; 5] = [2.0, 5.0, 9.0, 6.0, 3.0];
 
     #[inline]
@@ -94,7 +97,7 @@ impl Warp {
     }
 }
 
-/// A reference that is registered to a picture.
+/// A reference aligned with a picture.
 struct Fit<'a> {
     reference: &'a StructurePicture,
     warp: Warp,
@@ -103,7 +106,7 @@ struct Fit<'a> {
 }
 
 impl<'a> Fit<'a> {
-    /// By coordinate descent, from the best of some shifts downwards.
+    /// Finds the best alignment by coordinate descent, starting from the best of several vertical shifts.
     fn best(picture: &StructurePicture, reference: &'a StructurePicture, compared: &Window) -> Self {
         let at = |warp| Self::at(picture, reference, compared, warp);
         let better = |one: Self, other: Self| if other.misfit < one.misfit { other } else { one };
@@ -145,7 +148,7 @@ impl<'a> Fit<'a> {
         }
     }
 
-    /// The most that a cell should hold, since parts may lie a cell aside, g/cm².
+    /// Returns the highest expected areal mass of a cell in g/cm², allowing for one cell of misalignment.
     fn expected(&self, column: usize, row: usize) -> f32 {
         let (x, y) = self.warp.of(column, row);
         let around = [
@@ -163,7 +166,7 @@ impl<'a> Fit<'a> {
     }
 }
 
-/// None without references, or if the structure is too narrow for a block.
+/// Returns the highest-scoring block, or `None` if there are no references or the structure is narrower than a block.
 fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a StructurePicture>) -> Option<Added> {
     let Layout { margins, blocks, .. } = Layout::of(picture.structure);
     let compared = Window {
@@ -171,7 +174,7 @@ fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a St
         rows: FRAME..ROWS - FRAME,
     };
     let references: Vec<&StructurePicture> = references.collect();
-    // A container may stand either way round.
+    // A container may face either direction.
     let turned = references.iter().filter(|_| picture.structure == Structure::Floor);
     let turned: Vec<StructurePicture> = turned.map(|one| one.reversed()).collect();
     let all = references.into_iter().chain(&turned);
@@ -210,12 +213,13 @@ fn added<'a>(picture: &StructurePicture, references: impl Iterator<Item = &'a St
 }
 
 impl StructureMatch {
-    /// From honest pictures with their shipments; none if too few show this structure. Each is scored against the other shipments.
+    /// Trains on `(shipment, picture)` pairs of compliant containers, scoring each picture against the other shipments.
+    /// Returns `None` if too few show this structure.
     pub(in crate::radiography) fn of(structure: Structure, pictures: &[(u64, &StructurePicture)]) -> Option<Self> {
         let of_structure = pictures.iter().filter(|(_, one)| one.structure == structure);
         let mut all: Vec<(u64, &StructurePicture)> = of_structure.copied().collect();
         all.sort_by_key(|(shipment, _)| *shipment);
-        // One container of each shipment, which has two end walls.
+        // Use one container per shipment. A container has two end walls.
         let each = if structure == Structure::EndWall { 2 } else { 1 };
         let shipments: Vec<_> = all.chunk_by(|a, b| a.0 == b.0).collect();
         if shipments.len() < SHIPMENTS_MIN {
@@ -242,12 +246,13 @@ impl StructureMatch {
         })
     }
 
-    /// How many pictures it knows.
+    /// Returns the number of reference pictures.
     pub(in crate::radiography) fn len(&self) -> usize {
         self.references.len()
     }
 
-    /// What was most likely added to a picture, and its natural-log weight; none if the picture cannot be compared.
+    /// Returns the block most likely to hold an added object and its natural-log weight, or `None` if the picture
+    /// cannot be compared.
     pub(in crate::radiography) fn weigh(&self, picture: &StructurePicture) -> Option<(Added, f64)> {
         let added = added(picture, self.references.iter())?;
         let rank = self.ranking.at(f64::from(added.score));

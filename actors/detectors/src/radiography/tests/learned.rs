@@ -1,14 +1,14 @@
-//! Images weighed by a learned model.
+//! Tests scoring images with a trained model.
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
 
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
-/// The contrast of the best window of 240 mm that is thicker than the goods, thousandths of a g/cm².
+/// Index of the feature for the contrast of the densest 240 mm window against the goods, in thousandths of a g/cm².
 const THICKER: u16 = 7;
 
-/// Speaks for narcotics where a small window is thicker than the goods, and against them elsewhere.
+/// Builds a one-split classifier that indicates narcotics only if a small window is denser than the goods.
 fn way(name: &str) -> Way {
     let leaf = |value| Node { value, split: None };
     let root = Node {
@@ -58,7 +58,7 @@ pub(super) fn weighed(goods: fn(u32, u32) -> f64, view: View, weighing: ImageWei
     interpreter.interpret(&rice())
 }
 
-/// A model of these parts that has seen even goods with and without a block.
+/// Builds a model whose training data covers uniform goods with and without a block.
 pub(super) fn trained(parts: ImageParts) -> ImageModel {
     let looks = [half_full, with_block].map(|goods| {
         let mut interpreter = look(&strips(goods));

@@ -1,4 +1,4 @@
-//! One object gets one mark, and what honest loads and empty containers look like gets none.
+//! Tests that each hidden object is marked once, and that compliant loads and empty containers are not marked.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! 8-bit images searched by a site model, or by the part of a model for exports.
+//! Tests scoring 8-bit scanner exports with a site model, alone or embedded in a general image model.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
@@ -7,7 +7,7 @@ use super::learned::{details, parts, trained, weighed};
 use super::*;
 use crate::tree::{Node, Split, Tree};
 
-/// The feature with the contrast of a window against its thicker neighbour, and its value at 10 g/cm².
+/// Index of the feature for a window's contrast against its thicker neighbour, and its value at 10 g/cm².
 const CONTRAST: (u16, i32) = (19, 12_280);
 
 /// Goods with a block of about 30 g/cm² at 2.8 m from the front.
@@ -16,7 +16,7 @@ fn with_bag(column: u32, row: u32) -> f64 {
     half_full(column, row) * if bag { 0.35 } else { 1.0 }
 }
 
-/// A site model to which a window with contrast weighs about so many decibans, and any other next to nothing.
+/// Builds a site model that scores high-contrast windows at about `decibans` and all others very low.
 fn site_model(decibans: f64) -> ImageModel {
     let leaf = |value| Node { value, split: None };
     let root = Node {

@@ -1,11 +1,11 @@
-//! Counts what a thread holds of the heap, so that a test can bound what one input costs.
-#![allow(unsafe_code, reason = "an allocator cannot be written without")]
+//! An allocator that tracks heap usage per thread, so that tests can bound the memory used for one input.
+#![allow(unsafe_code, reason = "GlobalAlloc is an unsafe trait")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 
 thread_local! {
-    /// Bytes that this thread has taken and not given back; what others gave back for it makes it too large.
+    /// Bytes allocated minus bytes freed by this thread. Overestimates if other threads free its allocations.
     static HELD: Cell<isize> = const { Cell::new(0) };
     static PEAK: Cell<isize> = const { Cell::new(0) };
 }
@@ -16,7 +16,7 @@ struct Counting;
 static COUNTING: Counting = Counting;
 
 fn held(change: isize) {
-    // At the end of a thread its counters are gone, and nobody asks for them.
+    // `try_with` fails during thread teardown, when the counters are no longer needed.
     let _ = HELD.try_with(|held| {
         held.set(held.get() + change);
         let _ = PEAK.try_with(|peak| peak.set(peak.get().max(held.get())));
@@ -27,11 +27,11 @@ fn signed(size: usize) -> isize {
     isize::try_from(size).unwrap_or(isize::MAX)
 }
 
-// SAFETY: every call is handed on to the allocator of the system as it came; the counters neither allocate nor unwind.
+// SAFETY: every call is forwarded unchanged to the system allocator, and the counters neither allocate nor unwind.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         held(signed(layout.size()));
-        // SAFETY: the caller's promises are those that the system asks for.
+        // SAFETY: the caller upholds the same contract that `System` requires.
         unsafe { System.alloc(layout) }
     }
 
@@ -48,7 +48,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, at: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // Old and new may exist side by side.
+        // The old and new blocks may briefly coexist.
         held(signed(size));
         held(-signed(layout.size()));
         // SAFETY: as above.
@@ -56,7 +56,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 }
 
-/// Runs `work` and says how many bytes more than before it held at most.
+/// Runs `work` and returns its result and its peak additional heap usage in bytes.
 pub fn peak_of<T>(work: impl FnOnce() -> T) -> (T, usize) {
     let before = HELD.with(Cell::get);
     PEAK.with(|peak| peak.set(before));

@@ -1,15 +1,14 @@
-//! Runs a target with many cases, each of them repeatable by its number, and bounds what one may cost.
+//! Runs a fuzz target on many reproducible cases, with a time and memory limit for each.
 
 use std::time::{Duration, Instant};
 
 use super::allocator::peak_of;
 use super::noise::Noise;
 
-/// No single case may take longer in the test profile, on a machine that is busy with other tests; a case usually takes
-/// a thousandth of this.
+/// Allows for the test profile on a busy machine. A typical case takes a thousandth of this.
 const CASE_LONGEST: Duration = Duration::from_secs(20);
 
-/// Says which case it was when a test panics in it.
+/// Prints the seed and case number if the case panics.
 struct Running<'a> {
     target: &'a str,
     seed: u64,
@@ -31,11 +30,11 @@ fn number(name: &str, otherwise: u64) -> u64 {
         .map_or(otherwise, |text| text.parse().expect("a number of cases or a seed"))
 }
 
-/// Cases of a cheap target, if nobody says.
+/// Default number of cases for a cheap target.
 const CASES: u64 = 10_000;
 
-/// Runs `case` with noise of its own, `PORTCULLIS_FUZZ_CASES` times, and a target that is dear one time in `one_in`. It
-/// returns the bytes of heap that it may hold at most.
+/// Runs `case` `PORTCULLIS_FUZZ_CASES / cost_factor` times, each with its own random generator. `case` returns its heap
+/// budget in bytes.
 pub fn run(target: &str, one_in: u64, mut case: impl FnMut(&mut Noise) -> usize) {
     let cases = number("PORTCULLIS_FUZZ_CASES", CASES).div_ceil(one_in);
     let seed = number("PORTCULLIS_FUZZ_SEED", 1);
@@ -52,10 +51,10 @@ pub fn run(target: &str, one_in: u64, mut case: impl FnMut(&mut Noise) -> usize)
         let since = Instant::now();
         let (allowed, peak) = peak_of(|| case(&mut noise));
         let took = since.elapsed();
-        assert!(peak <= allowed, "{target} held {peak} bytes, {allowed} are allowed");
+        assert!(peak <= allowed, "{target} used {peak} bytes, over its budget of {allowed}");
         assert!(took <= CASE_LONGEST, "{target} took {took:?}");
         (most, longest) = (most.max(peak), longest.max(took));
         drop(running);
     }
-    eprintln!("{target}: {cases} cases, at most {most} bytes and {longest:?} for one");
+    eprintln!("{target}: {cases} cases, at most {most} bytes and {longest:?} per case");
 }

@@ -1,9 +1,9 @@
-//! Makes hostile documents out of sound ones: bits flipped, pieces cut, repeated, exchanged and taken from other documents,
-//! numbers replaced by extremes, and what is known to hurt readers put in.
+//! Mutates valid documents for fuzzing: flips bits, deletes, duplicates, swaps and splices chunks, substitutes extreme
+//! numbers, and inserts markup known to break parsers.
 
 use super::noise::Noise;
 
-/// What stands for a number in a hostile document.
+/// Extreme and malformed replacements for numbers.
 const NUMBERS: [&str; 22] = [
     "",
     "0",
@@ -29,7 +29,7 @@ const NUMBERS: [&str; 22] = [
     "0 4294967295",
 ];
 
-/// What is known to hurt readers of XML.
+/// Fragments known to break XML parsers.
 const MARKUP: [&str; 14] = [
     "<",
     ">",
@@ -47,14 +47,14 @@ const MARKUP: [&str; 14] = [
     "\u{fffd}\u{feff}",
 ];
 
-/// A piece of bytes, at most `most` long.
+/// Returns a random range within `bytes`, at most `max_len` long.
 fn piece(noise: &mut Noise, bytes: &[u8], most: usize) -> std::ops::Range<usize> {
     let start = noise.below(bytes.len() + 1);
     let length = noise.below(most.min(bytes.len() - start) + 1);
     start..start + length
 }
 
-/// Pieces of text that start with a character of one kind and go on with another: tags, or numbers.
+/// Finds tokens, such as tags or numbers, whose first byte matches `start` and whose remaining bytes match `inside`.
 fn tokens(bytes: &[u8], start: impl Fn(u8) -> bool, inside: impl Fn(u8) -> bool) -> Vec<std::ops::Range<usize>> {
     let mut found = Vec::new();
     let mut at = 0;
@@ -86,7 +86,7 @@ fn replace(bytes: &mut Vec<u8>, at: std::ops::Range<usize>, by: &[u8]) {
     bytes.splice(at, by.iter().copied());
 }
 
-/// Changes a document of text in one to six places. `other` is another document, from which pieces may come.
+/// Applies one to six mutations to a text document. `other` supplies chunks for splicing.
 pub fn text(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
     for _ in 0..=noise.below(6) {
         match noise.below(10) {
@@ -102,7 +102,7 @@ pub fn text(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
                 if !found.is_empty() {
                     let from = bytes[found[noise.below(found.len())].clone()].to_vec();
                     let at = found[noise.below(found.len())].clone();
-                    // Exchanged, doubled or gone.
+                    // Replace the tag, append another to it, or delete it.
                     let by = [
                         from.as_slice(),
                         &[bytes[at.clone()].to_vec(), from.clone()].concat(),
@@ -126,7 +126,7 @@ pub fn text(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
     }
 }
 
-/// Changes bytes of any kind in one place.
+/// Applies one format-independent mutation.
 pub fn binary(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
     match noise.below(7) {
         0 if !bytes.is_empty() => {
@@ -149,7 +149,7 @@ pub fn binary(noise: &mut Noise, bytes: &mut Vec<u8>, other: &[u8]) {
             replace(bytes, at, &other[from]);
         }
         5 => {
-            // A length or a number of four bytes.
+            // Overwrite what may be a four-byte length or integer.
             let extreme = [0, 1, 0x7f, 0xff, 0x7fff_ffff, 0x8000_0000, u32::MAX][noise.below(7)];
             let extreme: u32 = extreme;
             let at = noise.below(bytes.len() + 1);

@@ -1,4 +1,4 @@
-//! Makes hostile readings out of sound ones: one value on a random way through the reading is set to an extreme.
+//! Corrupts valid readings for fuzzing by setting one randomly chosen nested value to an extreme.
 
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, BoundingBox, Calibrant, CalibratedIon, Candidate, DetectorCounts,
@@ -10,12 +10,12 @@ use portcullis_domain::reading::{
 
 use super::noise::Noise;
 
-/// A list that is doubled again and again stays below this.
+/// Limits the growth of a repeatedly doubled list.
 const ELEMENTS_MAX: usize = 70_000;
 
-/// Something a hostile device can set.
+/// A value that the fuzzer can corrupt.
 pub trait Spoil {
-    /// Sets one value in it to something extreme.
+    /// Sets one part of the value to an extreme.
     fn spoil(&mut self, noise: &mut Noise);
 }
 
@@ -103,7 +103,7 @@ impl<T: Spoil + Clone> Spoil for Vec<T> {
             4 if 2 * length <= ELEMENTS_MAX => self.extend_from_within(..),
             5 => self.reverse(),
             6 => {
-                // The same value everywhere from somewhere on.
+                // Fill the tail with one corrupted value.
                 let mut one = self[noise.below(length)].clone();
                 one.spoil(noise);
                 let from = noise.below(length);
@@ -114,7 +114,7 @@ impl<T: Spoil + Clone> Spoil for Vec<T> {
     }
 }
 
-/// Windows and a description may be absent from a sound reading, so they are put in as well as changed.
+/// Also inserts energy windows and a description, since a valid reading may lack them.
 impl Spoil for DetectorCounts {
     fn spoil(&mut self, noise: &mut Noise) {
         use DetectorMaterial::{CsI, Czt, HpGe, LaBr3, NaI, Pvt};

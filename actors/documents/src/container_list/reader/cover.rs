@@ -16,12 +16,12 @@ use crate::container_list::{ListError, notes};
 use crate::table::Sheet;
 
 impl<'a> Reader<'a> {
-    /// Accounts for a sheet that is hidden or has no table. A row concerns the containers that it names, else those that the sheet
-    /// names, else all. Only the labelled values of a visible cover sheet are read.
+    /// Reads a sheet that is hidden or has no table. A row applies to the containers it mentions, or else to those
+    /// mentioned on the sheet, or else to all. Labelled values are parsed only on a visible cover sheet.
     pub(in crate::container_list) fn aside(&mut self, number: usize, sheet: &'a Sheet) -> Result<(), ListError> {
         let mapping = self.mapping;
         let named = |row: &'a StringRecord| {
-            // A bill may have the shape of a container number.
+            // A bill of lading number can look like a container number.
             let label = filled(row)
                 .next()
                 .and_then(|(_, text)| mapping.meaning(text.split(':').next()?));
@@ -88,7 +88,7 @@ impl<'a> Reader<'a> {
                 .copied()
                 .collect(),
         };
-        // A lone number under which no container is listed may be a bill.
+        // A single number that matches no listed container may be a bill of lading.
         if concerned.is_empty() && on_sheet.len() == 1 {
             let rows = sheet
                 .rows

@@ -14,7 +14,8 @@ use crate::container_list::values::{self, cut, numbers_in, one_line};
 use crate::table::shortened;
 
 impl<'a> Reader<'a> {
-    /// The entry of a container and its reference: the house bill, else the master bill, else the column of that name.
+    /// Finds or creates the entry for a container and reference. The reference is the house bill, or else the master
+    /// bill, or else the "Reference" column.
     pub(super) fn entry(
         &mut self,
         id: Option<EquipmentId>,
@@ -36,7 +37,7 @@ impl<'a> Reader<'a> {
             _ if values::bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
             _ => values::bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
         };
-        // They are read again for each row.
+        // Title references are parsed again for each row, so charge them each time.
         let sources = [Column::HouseBill, Column::Bill, Column::Reference];
         for field in title.iter().filter(|field| sources.contains(&field.meaning.column)) {
             self.spend(&[*field])?;
@@ -51,7 +52,7 @@ impl<'a> Reader<'a> {
             sources.into_iter().find_map(of)
         });
         let reference = reference.map(|text| cut(&text, TEXT_MAX).to_owned());
-        // Lots without goods or parties are one plan of the load, whatever their bills.
+        // Lots without goods or parties merge into one load plan, even if their bills differ.
         let declares = |field: &Field<'_>| {
             matches!(
                 field.meaning.column,
@@ -124,7 +125,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reports a refused row's text as unread for the containers that it names, which another row may announce.
+    /// Reports a rejected row's text as unread for the containers it mentions, which another row may announce.
     fn report_refused_row(&mut self, written: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
         fields.cells.retain(|field| match field.meaning.column {
             Column::Codes => values::has_prose(field.text),

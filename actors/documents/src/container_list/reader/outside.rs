@@ -1,4 +1,5 @@
-//! Hands what stands outside a table's cells, stray references and pictures, to the containers that it may concern.
+//! Assigns pictures and stray references to the containers they may apply to. A stray reference is a number that has no
+//! recognised column or label.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
@@ -16,26 +17,27 @@ use crate::container_list::values::{self, is_common};
 use crate::several::digits;
 use crate::table::Sheet;
 
-/// The most stray texts that a container is given at once.
+/// Maximum number of stray references added to a container at once.
 const STRAYS_MAX: usize = 100;
-/// On a sheet without a table, a logo ends above this line.
+/// On a sheet without a table, only a picture that ends above this line can be a logo.
 const COVER_HEAD: u64 = 10;
 const PICTURE: &str = "a picture or embedded file was not screened; read the original";
 
-/// The references of a sheet that no column or label explains.
+/// The stray references collected from one sheet.
 #[derive(Default)]
 pub(super) struct Strays<'a> {
-    /// Those for all containers.
+    /// References that apply to every container on the sheet.
     general: Vec<Field<'a>>,
-    /// Those since the last container. Between containers they may end the group above or head the one below.
+    /// References since the last container row. Between containers, they may belong to the group above or the group
+    /// below.
     pub(super) pending: Vec<Field<'a>>,
     heading: Vec<Field<'a>>,
     group: BTreeSet<usize>,
-    /// What looks like a container's number. If none is listed under it, it may be a bill.
+    /// Apparent container numbers. One that matches no listed container may be a bill of lading.
     pub(super) named: Vec<(EquipmentId, Field<'a>)>,
 }
 
-/// The cells of a row that may have references and are not among `read`. `header` is that of the table above.
+/// Returns the cells of a row that may contain references and are not in `parsed`. `header` belongs to the table above.
 pub(super) fn strays_in<'a>(
     (sheet, line): (usize, u64),
     row: &'a StringRecord,
@@ -59,10 +61,10 @@ pub(super) fn strays_in<'a>(
     strays
 }
 
-/// Those in the name, headers, comments and text boxes of a sheet.
+/// Returns possible references in a sheet's name, headers, comments and text boxes.
 pub(super) fn strays_around<'a>(number: usize, sheet: &'a Sheet, headers: &[Header]) -> Vec<Field<'a>> {
     let rows = headers.iter().flat_map(|header| &sheet.rows[header.rows.clone()]);
-    // "Sheet1" and "Address2" are no references.
+    // Require four digits, to exclude names such as "Sheet1" and "Address2".
     let names = rows
         .flat_map(|(_, row)| row)
         .chain([sheet.name.as_str()])
@@ -77,7 +79,7 @@ pub(super) fn strays_around<'a>(number: usize, sheet: &'a Sheet, headers: &[Head
 }
 
 impl<'a> Reader<'a> {
-    /// Has an officer read the original before these containers are released.
+    /// Requires an officer to read the original before these containers are released.
     pub(super) fn doubt(&mut self, entries: impl IntoIterator<Item = usize>, field: &str, detail: &str) {
         for entry in entries {
             if let Ok((.., draft)) = &mut self.entries[entry].container {
@@ -98,7 +100,8 @@ impl<'a> Reader<'a> {
         self.give(entry, strays, Source::Title).map(drop)
     }
 
-    /// Takes note of a container's row.
+    /// Adds an entry to the current group of containers. Pending references start a new group and apply to both groups,
+    /// or to the whole sheet if they precede the first container.
     pub(super) fn join_group(&mut self, strays: &mut Strays<'a>, entry: usize) -> Result<(), ListError> {
         if strays.group.is_empty() {
             strays.general.append(&mut strays.pending);
@@ -114,7 +117,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// The strays for all containers of a sheet, once it is read.
+    /// Returns the references that apply to every container on a fully read sheet.
     pub(super) fn general_strays(&self, strays: Strays<'a>) -> Vec<Field<'a>> {
         let unlisted = strays
             .named
@@ -127,7 +130,8 @@ impl<'a> Reader<'a> {
             .collect()
     }
 
-    /// A picture within a table concerns the containers of its rows. Any other one that is no logo concerns `all`.
+    /// Requires a review for every picture except logos. A picture inside a table affects the containers in its rows,
+    /// and any other affects `all_entries`.
     pub(super) fn pictures(
         &mut self,
         sheet: &Sheet,

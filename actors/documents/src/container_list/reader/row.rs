@@ -27,12 +27,12 @@ pub(super) struct TableRow<'a> {
     pub(super) omits_container: bool,
 }
 
-/// The position of a line among the rows of a sheet, or of the next one.
+/// Returns the index of the first row at or after `line`.
 fn position(sheet: &Sheet, line: u64) -> usize {
     sheet.rows.partition_point(|(one, _)| *one < line)
 }
 
-/// The first and last line of the merged range that a cell is in.
+/// Returns the first and last line of the merged range that contains a cell.
 pub(super) fn merged(sheet: &Sheet, line: u64, column: usize) -> Option<(u64, u64)> {
     let ((_, first), last) = sheet
         .annotations
@@ -132,7 +132,7 @@ impl<'a> TableRow<'a> {
         self.texts[self.header.container]
     }
 
-    /// A quoted cell of a text file may have several lines.
+    /// Returns the row's last line, since a quoted cell in a text file may span several.
     pub(super) fn last_line(&self) -> u64 {
         let breaks = self
             .sheet
@@ -163,13 +163,13 @@ impl<'a> TableRow<'a> {
         let lists_nothing = self.container_text().is_empty() && self.new_goods_column(walk).is_none();
         filled(self.cells).any(|(at, text)| match self.column(at) {
             Column::Container => mentions_total(text),
-            // A company may be called Total, and a container that is new is no total.
+            // "Total" may be a company name, and a row with a new container is not a total.
             Column::Goods => mentions_total(text) && is_common(text) && !is_new_container,
             _ => lists_nothing && mentions_total(text) && is_common(text),
         })
     }
 
-    /// Whether a row without a valid container number is a note, rather than a continuation or a row to refuse.
+    /// Whether a row without a valid container number is a note, rather than a continuation or an invalid row.
     pub(super) fn is_note(&self, walk: &Walk<'_>, mapping: &Mapping) -> bool {
         self.is_label(mapping) || self.is_unattached(walk) || self.states_unit()
     }
@@ -222,7 +222,7 @@ impl<'a> TableRow<'a> {
             && (0..self.header.columns.len()).any(is_party)
     }
 
-    /// Refuses a container number that is a formula without a cached value.
+    /// Rejects a container number that is a formula without a cached value.
     pub(super) fn check_container_formula(&self) -> Result<(), ListError> {
         let annotation = self.sheet.annotations.asides.get(&(self.line, self.header.container));
         if annotation.is_some_and(String::is_empty) && self.container_text().is_empty() {
@@ -233,7 +233,7 @@ impl<'a> TableRow<'a> {
         Ok(())
     }
 
-    /// Refuses a row of a text file whose cells may have shifted, or that has swallowed the next rows.
+    /// Rejects a text file row whose cells may have shifted, or whose unclosed quote has consumed the following rows.
     pub(super) fn check_width(&self, is_listed: bool) -> Result<(), ListError> {
         let Some(separator) = self.sheet.separator else {
             return Ok(());

@@ -13,11 +13,11 @@ use crate::several;
 use crate::table::Sheet;
 use crate::unread::Relevance;
 
-/// The most findings about totals.
+/// Maximum number of findings about mismatched totals.
 const WRONG_TOTALS_MAX: usize = 5;
 
 impl<'a> Reader<'a> {
-    /// Reads a row below a header for the `nth` of its containers, and returns its entry if it has one.
+    /// Reads a table row for its `nth` container. Returns the entry index, or `None` for a note or total.
     pub(super) fn row(
         &mut self,
         walk: &mut Walk<'a>,

@@ -12,38 +12,39 @@ use crate::container_list::values::container;
 use crate::container_list::{ListError, notes};
 use crate::table::Sheet;
 
-/// The state of the walk through one sheet.
+/// Parser state for one sheet.
 #[derive(Default)]
 pub(super) struct Walk<'a> {
     /// The labelled values that apply to the next rows.
     pub(super) title: Vec<Field<'a>>,
-    /// Those since the last container.
+    /// Labelled values seen since the last container row.
     pub(super) block: Vec<Field<'a>>,
-    /// The meanings of the labels between containers.
+    /// The kinds of label seen between container rows.
     pub(super) between: BTreeSet<Column>,
     pub(super) free: Vec<Field<'a>>,
     pub(super) unit: Option<f64>,
-    /// The unit that is stated below the last container.
+    /// The mass unit declared below the last container, in grams.
     pub(super) footer_unit: Option<f64>,
-    /// The cells of the last container's row, its entry, and its last line if the next row may continue it.
+    /// The cells of the previous container row. `last_entry` holds that row's entry and, if the next row may continue
+    /// it, its last line.
     pub(super) above: Vec<&'a str>,
     pub(super) last: Option<(usize, Option<u64>)>,
     pub(super) entries: BTreeSet<usize>,
-    /// The entries that have the present title.
+    /// Entries to which the current `title` has been applied.
     pub(super) titled: BTreeSet<usize>,
-    /// Whether a merged range covers several containers, by its column and first line.
+    /// Caches whether a merged range covers several containers, keyed by column and first line.
     pub(super) shared: BTreeMap<(usize, u64), bool>,
-    /// How many containers the last container cell names, and the entries of those that were read.
+    /// Number of containers in the latest container cell. `row_entries` holds those read so far.
     pub(super) sharers: usize,
     pub(super) sharing: Vec<usize>,
     pub(super) strays: Strays<'a>,
-    /// The entries since the last total, and the earlier ones that no total has put in doubt.
+    /// Entries since the last total row. `totalled` holds the earlier entries that no total has flagged for review.
     pub(super) untotalled: Vec<usize>,
     pub(super) totalled: Vec<usize>,
 }
 
 impl<'a> Walk<'a> {
-    /// Starts with the unit that is stated further down, or else on a cover sheet.
+    /// Creates the state, taking the initial mass unit from notes further down the sheet, or else from a cover sheet.
     pub(super) fn new(sheet: &Sheet, headers: &[Header], cover: Option<f64>) -> Self {
         let (mut below, mut between, mut in_table) = (Vec::new(), Vec::new(), false);
         for (at, (_, row)) in sheet.rows.iter().enumerate() {
@@ -59,7 +60,7 @@ impl<'a> Walk<'a> {
         }
         below.extend(sheet.annotations.texts.iter().filter_map(|text| notes::unit_in(text)));
         let footer_unit = notes::agreed(below);
-        // A statement between containers may or may not be meant for those above it.
+        // A unit note between containers may or may not apply to the rows above it.
         let above = footer_unit.or(cover);
         let assumed = (!between.is_empty()).then_some(1e3);
         let unit = notes::agreed(between.into_iter().chain(above.or(assumed)));

@@ -1,4 +1,4 @@
-//! Several values in a cell, lots, terminals' exports, and what may hide cargo.
+//! Tests multi-value cells, lots, terminal exports, and content that could conceal cargo.
 
 use super::layouts::{A, B, book, containers, is_unread, sheet};
 use super::*;

@@ -1,4 +1,4 @@
-//! Lists as forwarders lay them out.
+//! Tests the spreadsheet layouts that forwarders use.
 
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{PartyDetails, PartyRole, Personal};
@@ -12,7 +12,8 @@ pub(super) const A: &str = "MSKU1234565";
 pub(super) const B: &str = "CBHU6192031";
 const NAME: &str = "Zarvenko Shipping LLC";
 
-/// A sheet from lines with bars between the cells. `24.5@2` is a number with style 2, and a line that starts with `~` is hidden.
+/// Builds sheet XML from lines of `|`-separated cells. `24.5@2` is a number with style 2, and a line that starts with
+/// `~` is hidden.
 pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
     let mut xml = "<sheetData>".to_owned();
     for (row, line) in text.lines().zip(1..) {
@@ -536,7 +537,8 @@ pub(super) const ROW: &str =
 proptest! {
     #![proptest_config(ProptestConfig { cases: 400, rng_seed: RngSeed::Fixed(57), ..ProptestConfig::default() })]
 
-    /// Lines 0 and 5 are a title and a footer, 3 and 5 may continue the line above, and 6 and 7 are on a visible and a hidden further sheet.
+    /// Line 0 is a title and line 5 a footer. Lines 3 and 5 may continue the line above. Line 6 is on a second visible
+    /// sheet and line 7 on a hidden sheet.
     #[test]
     fn a_name_in_any_cell_is_used_or_reported(line in 0_usize..8, column in 0_usize..29, workbook: bool) {
         let blank = "|".repeat(28);
@@ -548,7 +550,7 @@ proptest! {
             true => package(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
             false => lines.join("\n").into_bytes(),
         };
-        // A refusal tells the sender.
+        // Rejecting the file also counts as reporting, because the sender sees the error.
         let Ok(list) = read(&bytes, || [0; 16]) else {
             prop_assert!(column == 0 || line == 3 || line == 5);
             return Ok(());
