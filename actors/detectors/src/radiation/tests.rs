@@ -1,4 +1,4 @@
-//! The interpreter against simulated passes and real files.
+//! Tests the gross-count interpreter on simulated passes and recorded files.
 
 use std::time::Instant;
 
@@ -32,8 +32,8 @@ fn sample(gamma: u64, neutron: Option<u64>) -> RadiationSample {
     }
 }
 
-/// A pass of a vehicle that shadows the background in its middle by `suppression`; in the middle quarter a source adds
-/// this many counts per second.
+/// Simulates a pass in which the vehicle reduces the background by the fraction `suppression`. In the middle quarter, a
+/// source adds `gamma` and `neutron` counts per second.
 fn pass(seed: u64, samples: usize, suppression: f64, gamma: f64, neutron: f64) -> Vec<RadiationSample> {
     let mut noise = Noise(seed);
     (0..samples)
@@ -126,7 +126,7 @@ fn neutrons_may_weigh_more_than_gamma_counts() {
     assert!(weight > GAMMA_CAP, "{weight}");
     assert!(codes(&interpreter).contains(&FindingCode::NeutronAlarm));
     let few = interpret(Some(background()), &pass(4, 60, 0.1, 0.0, 1.0)).0;
-    assert!(few < 3_000, "the ship effect makes one more per second: {few}");
+    assert!(few < 3_000, "the ship effect can add one neutron per second: {few}");
 }
 
 #[test]
@@ -142,8 +142,9 @@ fn a_longer_pass_does_not_collect_evidence_by_waiting() {
 
 #[test]
 fn over_innocent_traffic_the_likelihood_ratio_averages_to_one_or_less() {
-    // What the weights claim: LR times its probability without a source sums to one. One box in twenty radiates,
-    // with goods that are declared: an alarm that nothing explains weighs what the policy needs, whatever its likelihood.
+    // A calibrated likelihood ratio has an expected value of 1 without a threat. One container in 20 is naturally
+    // radioactive. Its goods are declared, because an unexplained alarm gets the weight that the policy needs,
+    // regardless of its likelihood.
     let background = pass(7, 600, 0.0, 0.0, 0.0);
     let potash = Manifest {
         goods: vec![GoodsItem {
@@ -191,11 +192,11 @@ fn without_a_background_the_quiet_ends_of_the_pass_are_used_and_said() {
     assert!(weight < 1_000, "{weight}");
 }
 
-/// What a pass comes to if everything is made anew from its samples so far and their background.
+/// Replays `samples` into a new interpreter, with a background estimated from those samples.
 fn from_scratch(samples: &[RadiationSample]) -> RadiationInterpreter {
     let mut interpreter = RadiationInterpreter::new(Background::from_quiet_ends(samples), PLANNED_SAMPLES);
     if interpreter.background().is_none() {
-        // Nothing is looked for in samples that have no background yet.
+        // These samples yield no background, so disable the incremental background search too.
         interpreter.counting.searched = None;
     }
     samples.iter().for_each(|sample| _ = interpreter.push(sample));
@@ -227,7 +228,7 @@ fn without_a_background_each_sample_gives_the_evidence_of_the_pass_made_anew() {
             interpreter.push(sample);
             kept += usize::from(interpreter.background().is_some() && interpreter.background() == before.as_ref());
             before = interpreter.background().copied();
-            // Long passes stop looking for a background, and then are compared at their end alone.
+            // The background search stops after `SEARCH_SAMPLES`, so later samples are not compared.
             let so_far = &samples[..=index.min(SEARCH_SAMPLES - 1)];
             if index < SEARCH_SAMPLES && (index < 80 || index % 40 == 0) {
                 let anew = from_scratch(so_far);
@@ -237,7 +238,7 @@ fn without_a_background_each_sample_gives_the_evidence_of_the_pass_made_anew() {
             }
         }
     }
-    assert!(kept > 50, "the background held at {kept} samples: nothing was kept");
+    assert!(kept > 50, "the background was reused for only {kept} samples");
 }
 
 #[test]
@@ -334,6 +335,6 @@ fn real_files_weigh_what_their_counts_allow() {
     assert!((-4_000..-1_000).contains(&quiet), "{weights:?}");
     assert_eq!((barium, pass), (GAMMA_CAP, GAMMA_CAP), "{weights:?}");
     assert!(own > 10_000 && flight > 10_000, "{weights:?}");
-    // Gross counts of uranium lie where those of potassium do, but no goods are declared that explain them.
+    // The uranium's gross counts are in the range of potassium, but no declared goods explain them.
     assert_eq!(uranium, UNEXPLAINED_WEIGHT, "{weights:?}");
 }

@@ -1,9 +1,9 @@
-//! Objects that are denser or lighter than the goods around them.
+//! Finds objects that are denser or lighter than the surrounding goods.
 //!
-//! 1. Gaps between pallets are closed, and grey levels near black are given their worth (`scene`, `greys`).
-//! 2. Each column is predicted from the most similar columns elsewhere (`like`).
-//! 3. Windows slide over what is left, and are scored against the clutter of the load (`search`).
-//! 4. The best windows are grown to the outline of their object, so that one object is one anomaly.
+//! 1. Remove gaps between pallets, and estimate the mass resolution of near-black grey levels (`scene`, `greys`).
+//! 2. Predict each column from the most similar columns elsewhere in the load (`prediction`).
+//! 3. Slide windows over the residual, and score them against the load's clutter (`search`).
+//! 4. Grow the best windows to their object's outline, so that each object yields one anomaly.
 
 pub(super) mod blobs;
 pub(super) mod field;
@@ -21,18 +21,18 @@ use super::body::{self, Silhouette};
 use super::goods::Order;
 use super::grid::Grid;
 
-/// A window with a lower score is not worth an outline.
+/// Windows with a lower score are not outlined.
 const SCORE_MIN: f32 = 1.0;
-/// The most anomalies that are kept.
 const KEPT: usize = 12;
-/// An object reaches at most this far beyond its best window, millimetres.
+/// The maximum distance that an object can extend beyond its best window.
 const REACH_MM: f64 = 450.0;
-/// In a load that differs from its likes by less than this, g/cm², edges are allowed for in proportion, down to this share. It takes
-/// goods in one of so many cells to tell.
+/// If a load's median prediction error is below this value in g/cm², the tolerance for edges shrinks proportionally,
+/// down to a factor of `IRREGULARITY_MIN`. This only applies if at least one in `MAX_CELLS_PER_GOODS_CELL` cells
+/// contains goods.
 const MISFIT_USUAL: f32 = 3.0;
 const IRREGULARITY_MIN: f32 = 0.25;
 const GOODS_ONE_IN: usize = 10;
-/// Least width and height of a hollow, millimetres.
+/// The minimum width and height of a cavity in the goods.
 const HOLLOW_MM: (f64, f64) = (180.0, 180.0);
 /// Parts that are at most this many cells apart are one object.
 const TOUCHING: usize = 2;
@@ -40,54 +40,54 @@ const TOUCHING: usize = 2;
 /// An object that differs from the goods around it.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Anomaly {
-    /// Its outline in the scene.
+    /// The bounding box in the scene.
     pub(super) window: Window,
-    /// Mass more than its likes have, as cellulose, kilograms; negative for less.
+    /// Cellulose-equivalent mass above the prediction, in kilograms. Negative for a deficit.
     pub(super) excess_kg: f64,
-    /// Areal mass more than its likes have in its thicker part, g/cm²; negative for less.
+    /// Areal mass above the prediction in the object's thicker part, in g/cm². Negative for a deficit.
     pub(super) contrast: f64,
-    /// Areal mass of its likes, g/cm².
+    /// The predicted areal mass without the object, in g/cm².
     pub(super) around: f64,
     /// Signal-to-clutter ratio of its best window.
     pub(super) score: f64,
-    /// The same against clutter alone, without the allowance for fittings and edges.
+    /// The score without the tolerance for fittings and edges.
     pub(super) bare_score: f64,
-    /// Height of its lower edge above the floor, millimetres; from above, its distance from the right wall.
+    /// Height of the lower edge above the floor, in millimetres. In a top view, the distance from the right wall.
     pub(super) clearance_mm: f64,
-    /// Its share of all mass in the container.
+    /// The object's fraction of the total mass of the goods.
     pub(super) share: f64,
-    /// The beam did not get through a good part of it, so that mass and contrast are lower bounds.
+    /// The beam did not penetrate a quarter or more of the object, so mass and contrast are lower bounds.
     pub(super) opaque: bool,
 }
 
-/// What stands out in a load.
+/// The result of the anomaly search.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Outliers {
-    /// The highest score first.
+    /// Sorted by descending score.
     pub(super) anomalies: Vec<Anomaly>,
-    /// What could be people, the largest first.
+    /// Possible people, largest first.
     pub(super) silhouettes: Vec<Silhouette>,
-    /// The windows that the anomalies come from, and fainter ones.
+    /// All scored windows, including those too faint to become anomalies.
     pub(super) windows: Windows,
-    /// Median difference between the goods and their likes, g/cm²: how little the load repeats.
+    /// Median absolute prediction error over the goods, in g/cm². High for irregular loads.
     pub(super) misfit: f64,
-    /// Area in which most of the goods are missing and something as thick as a limb or a body is left, cm².
+    /// The area in cm² where most of the predicted goods are missing, and the remainder is as thick as a limb or body.
     pub(super) hollow_cm2: f64,
 }
 
-/// The mass in each cell beyond what the most similar columns have, g/cm².
+/// Returns each cell's areal mass minus its prediction from similar columns, in g/cm².
 pub(super) fn residual(scene: &Scene) -> Field {
     let expected = like::expected(scene);
     expected.with(|column, row| scene.mass.at(column, row) - expected.at(column, row))
 }
 
-/// Everything that stands out.
+/// Searches the scene for anomalies, silhouettes and cavities.
 pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Order) -> Outliers {
     let cells = scene.mass.values.iter().zip(&residual.values);
     let goods = cells.filter(|(mass, _)| **mass > scene.goods_min);
     let mut misfits: Vec<f32> = goods.map(|(_, residual)| residual.abs()).collect();
     let misfit = quantile(&mut misfits, 0.5);
-    // Few goods prove no regularity, and neither do goods that are evenly black.
+    // A low misfit is not evidence of a regular load if there are few goods or they are uniformly black.
     let telling = scene.greys == Greys::Fine && misfits.len() * GOODS_ONE_IN >= residual.values.len();
     let irregularity = if telling {
         (misfit / MISFIT_USUAL).clamp(IRREGULARITY_MIN, 1.0)
@@ -122,7 +122,7 @@ pub(super) fn find(grid: &Grid, scene: &Scene, residual: &Field, order: Order) -
     }
 }
 
-/// The object in a window: the cells with at least half its contrast that hang together with those in the window.
+/// Grows a window into an anomaly: the connected region of cells with at least half the window's contrast.
 fn outlined(peak: &Peak, grid: &Grid, scene: &Scene, residual: &Field) -> Option<Anomaly> {
     let excess = |(column, row): (usize, usize)| peak.sign.factor() * residual.at(column, row);
     let mut inside: Vec<f32> = peak.window.cells().map(excess).collect();

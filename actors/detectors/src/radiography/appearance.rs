@@ -1,24 +1,24 @@
-//! How a load looks as a whole, in figures that a learned model weighs (`look`, `model`).
+//! Whole-load statistics used as inputs to the trained model (see `features` and `model`).
 //!
-//! How densely goods are packed, how much neighbouring packages differ, and how even their height is: the model knows what goods of
-//! each chapter of the Harmonised System mostly look like.
+//! They describe packing density, variation between neighbouring packages and variation in height. The model compares
+//! them with typical values for each Harmonised System chapter.
 
 use super::anomaly::field::quantile;
 use super::anomaly::scene::Scene;
 
-/// Packages that are compared with each other are so far apart, millimetres.
+/// The assumed distance between neighbouring packages.
 const NEIGHBOUR_MM: f64 = 380.0;
 
-/// How a load looks.
+/// Summary statistics of a load.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Appearance {
-    /// Share of the side that goods take.
+    /// The fraction of the cargo space's area covered by goods.
     pub(super) filled: f64,
-    /// How much neighbouring packages differ, as a share of their thickness.
+    /// Median relative difference in thickness between neighbouring packages.
     pub(super) uneven: f64,
-    /// How much the height of the goods differs between columns, as a share of the container's.
+    /// Median absolute deviation of the load's height, as a fraction of the container's height.
     pub(super) ragged: f64,
-    /// Area that goods take, cm².
+    /// The area covered by goods.
     pub(super) area_cm2: f64,
 }
 

@@ -1,4 +1,4 @@
-//! From a located load to weights and findings: rules, a learned model, and a vendor's report.
+//! Computes weights and findings for a located load, combining rules, a trained model and vendor reports.
 
 mod by_site;
 mod duct;
@@ -33,17 +33,17 @@ use super::{
 };
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
 
-/// What an image weighs for each family, milli-decibans; none where it says nothing.
+/// An image's weight for each threat family, in milli-decibans. `None` means no evidence.
 type Own = [Option<i32>; 6];
 
 impl RadiographyInterpreter {
-    /// What the pass weighs, against what is declared. The image is weighed once the pass has ended.
+    /// Assesses the pass against the manifest. The image only contributes once the pass has ended.
     pub fn interpret(&self, manifest: &Manifest) -> Interpretation {
         self.with_reports(self.passed.then(|| self.weigh_image(manifest)).flatten())
     }
 
-    /// What each of two containers on one trailer weighs alone, from left to right; none unless a finished pass shows two.
-    /// [`Self::interpret`] gives the worse of both.
+    /// Assesses two containers on one trailer separately, from left to right. Returns `None` unless the pass has ended
+    /// and shows two containers. [`Self::interpret`] returns the worse of the two.
     pub fn interpret_twins(&self, manifest: &Manifest) -> Option<[Interpretation; 2]> {
         let grid = self.grid.as_ref().filter(|_| self.passed)?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
@@ -73,11 +73,11 @@ impl RadiographyInterpreter {
             let detail = format!("{} strips were rejected; the first: {why}", self.strips_refused);
             findings.push(Finding::new(FindingCode::ImageUnusable, "image_strip", detail));
         }
-        // Could not see is not saw nothing: a shielded view speaks for a threat or not at all.
+        // A shielded view cannot rule out a threat, so its weights are never negative.
         let low = if ability == Ability::Shielded { 0 } else { -WEIGHT_CAP };
         let mut weights = Weights::ZERO;
         for family in ThreatFamily::ALL {
-            // Of two opinions about one image the greater counts.
+            // Both weights come from the same image, so take the maximum rather than the sum.
             let reported = opinion.log_ratios[family.index()].map(weight);
             if let Some(greater) = own[family.index()].max(reported) {
                 weights = weights.with(family, greater.max(low));
@@ -98,7 +98,7 @@ impl RadiographyInterpreter {
         }
     }
 
-    /// The image in figures, for models to be learned from; none unless a whole load was seen.
+    /// Extracts the image's features for training. Returns `None` unless the whole load was imaged.
     pub fn look(&self, manifest: &Manifest) -> Option<Look> {
         let declared = Declared::of(manifest);
         let grid = self.grid.as_ref()?;
@@ -107,7 +107,8 @@ impl RadiographyInterpreter {
         Some(Look::of(&study))
     }
 
-    /// The conditions of the image and the look of its load, to train a site model on; none unless such a model would be asked.
+    /// Returns the image features and load signature for training a site model. Returns `None` if site models do not
+    /// apply to this image.
     pub fn overview(&self, manifest: &Manifest) -> Option<(Look, Option<Signature>)> {
         let declared = Declared::of(manifest);
         let grid = self.grid.as_ref()?;
@@ -123,7 +124,8 @@ impl RadiographyInterpreter {
         Some((Look::of(&study), self.signature(&study)))
     }
 
-    /// The windows that a site model would classify, as far as their bounds are `wanted`; none unless it would be asked.
+    /// Returns the windows that a site model would classify, filtered by `wanted`. Returns `None` if site models do not
+    /// apply to this image.
     pub fn candidates(&self, manifest: &Manifest, wanted: &dyn Fn(Bounds) -> bool) -> Option<Vec<Candidate>> {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
@@ -139,7 +141,8 @@ impl RadiographyInterpreter {
         }
     }
 
-    /// The structures that a site model would compare, to train one on. A reefer unit counts only if a reefer is declared.
+    /// Returns pictures of the container's structures for training a site model. The reefer unit is only included if a
+    /// reefer is declared.
     pub fn structures(&self, manifest: &Manifest) -> Vec<StructurePicture> {
         let Some(grid) = &self.grid else { return Vec::new() };
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest));
@@ -152,7 +155,7 @@ impl RadiographyInterpreter {
         mountings.iter().map(|one| one.picture(greys)).collect()
     }
 
-    /// None if the image shows no load.
+    /// Assesses the image, or returns `None` if it shows no load.
     fn weigh_image(&self, manifest: &Manifest) -> Option<Weighed> {
         let grid = self.grid.as_ref()?;
         let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
@@ -173,7 +176,7 @@ impl RadiographyInterpreter {
         Weighed { findings, ..weighed }
     }
 
-    /// `side` names one of two containers.
+    /// Assesses one container. `side` labels it if the trailer carries two.
     fn weigh_container(&self, grid: &Grid, load: &Load, manifest: &Manifest, side: Option<&str>) -> Weighed {
         let greys = match &self.weighing {
             ImageWeighing::Learned(model) if model.exports().unwrap_or(model).site().is_some() => {
@@ -245,13 +248,14 @@ impl RadiographyInterpreter {
         findings.extend(signature.map(|load| load.finding()));
     }
 
-    /// A site model searches side views in which the rows of the container are known, however dark or degraded.
+    /// Returns whether a site model can search the image. It needs a side view with known container rows and enough
+    /// coverage, but accepts dark or degraded images.
     fn is_searchable(&self, grid: &Grid, load: &Load) -> bool {
         let rows_known = grid.outlined() || grid.raster().stated_rows().is_some();
         self.view == View::Side && rows_known && load.coverage >= COVERAGE_MIN
     }
 
-    /// None unless the image shows the whole load of one container from the side.
+    /// Returns the load's signature if the image shows the whole load of a single container from the side.
     fn signature(&self, study: &Study<'_>) -> Option<Signature> {
         let comparable = self.view == View::Side && self.saw_all(study.grid, study.load) && study.load.mass_comparable;
         comparable.then(|| Signature::of(&study.scene, &study.residual))?
@@ -266,7 +270,7 @@ fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
     if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
         marks.in_machinery(packets);
     }
-    // With so little that got through, what is left to compare is edges.
+    // In a mostly unpenetrated load, the remaining anomalies are just edges.
     if study.load.dark_share > DARK_MAX {
         return;
     }
@@ -280,7 +284,8 @@ fn mark_by_rules(study: &Study<'_>, marks: &mut Marks<'_>) {
     }
 }
 
-/// What the rules mark outside the search of a site model: in the reefer unit, and the load of an "empty" container.
+/// Adds the rule-based marks that a site model does not cover: packets in the reefer unit, and a load in a container
+/// declared empty.
 fn mark_beside_the_search(study: &Study<'_>, marks: &mut Marks<'_>) {
     if let Some(packets) = study.machinery.as_ref().and_then(Machinery::packets) {
         marks.in_machinery(packets);
@@ -290,13 +295,14 @@ fn mark_beside_the_search(study: &Study<'_>, marks: &mut Marks<'_>) {
     }
 }
 
-/// Puts the model's weights in the place of those of the rules, unless it abstains.
+/// Replaces the rule-based weights with the model's, unless the model abstains.
 fn ask(model: &ImageModel, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
     let weighed = match model.weigh(study.scene.view, &Look::of(study)) {
         Ok(weighed) => weighed,
         Err(why) => return findings.push(Finding::new(FindingCode::ModelAbstained, "image", why)),
     };
-    // Undeclared goods are told by the mass. Without one the rules stand, which weigh empty containers and nothing else.
+    // The model needs a mass comparison to detect undeclared goods. Without it, keep the rule-based weight, which only
+    // covers containers declared empty.
     let learned = |family| family != ThreatFamily::Undeclared || study.mass.is_some();
     for one in weighed.into_iter().filter(|one| learned(one.family)) {
         own[one.family.index()] = Some(one.weight);
@@ -316,7 +322,7 @@ fn ask(model: &ImageModel, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'
     }
 }
 
-/// What there is to say about the mass, or about a container that is declared empty.
+/// Returns the finding, if any, about the total mass or about a container declared empty.
 fn about_the_whole(study: &Study<'_>, unmarked: bool) -> Option<Finding> {
     let Study { load, manifest, .. } = study;
     if let Some(contents) = &study.contents {

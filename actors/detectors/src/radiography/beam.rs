@@ -1,31 +1,31 @@
-//! How much of a bremsstrahlung beam comes through how much mass.
+//! Converts between areal mass and the transmission of a bremsstrahlung beam.
 //!
 //! # Model
 //! - The spectrum is Kramers' law of a thick target: photons N(E) in proportion to (E0 - E) / E up to
 //!   the endpoint E0 (H. A. Kramers, Phil. Mag. 46 (1923) 836), filtered by the target itself, taken as 3 mm of tungsten.
 //! - Detectors integrate energy. Their scintillator, 25 mm of cadmium tungstate, attenuates nearly like tungsten.
-//! - Narrow beam: what is scattered does not come back, which collimated detector lines hold to within a percent or so.
-//! - Mass attenuation coefficients are those of NIST (J. H. Hubbell and S. M. Seltzer, NISTIR 5632; XCOM), log-log
-//!   between the energies of the tables.
+//! - Narrow-beam geometry: scattered photons are not detected. Collimated detector lines meet this to within about 1 %.
+//! - Mass attenuation coefficients come from NIST (J. H. Hubbell and S. M. Seltzer, NISTIR 5632; XCOM), with log-log
+//!   interpolation.
 //!
-//! The sum over energies contains beam hardening: the deeper, the harder what is left. No effective energy is assumed.
+//! Summing over the spectrum accounts for beam hardening, so no effective energy is assumed.
 
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
-/// Below this transmission nothing is said about mass: about 28 cm of steel at 6 MV.
+/// Mass cannot be measured below this transmission, which is about 28 cm of steel at 6 MV.
 pub(super) const PENETRATION_LIMIT: f64 = 4e-4;
 
-/// The lowest and the highest endpoint that the tables are good for, keV.
+/// The supported range of endpoint energies, in keV.
 pub const ENDPOINTS_KEV: std::ops::RangeInclusive<u32> = 2_000..=10_000;
 
 const POINTS: usize = 17;
 const ENERGIES_MEV: [f64; POINTS] = [
     0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.8, 1.0, 1.25, 1.5, 2.0, 3.0, 4.0, 5.0, 6.0, 8.0, 10.0,
 ];
-/// cm²/g.
+/// This and the following tables are mass attenuation coefficients at `ENERGIES_MEV`, in cm²/g.
 const WATER: [f64; POINTS] = [
     0.1505, 0.1370, 0.1186, 0.1061, 0.09687, 0.08956, 0.07865, 0.07072, 0.06323, 0.05754, 0.04942, 0.03969, 0.03403,
     0.03031, 0.02770, 0.02429, 0.02219,
@@ -47,32 +47,31 @@ const TUNGSTEN: [f64; POINTS] = [
     0.04103, 0.04210, 0.04472, 0.04747,
 ];
 
-/// Half of the target, 3 mm of tungsten, g/cm².
+/// Half the target's thickness (3 mm of tungsten), in g/cm².
 const TARGET: f64 = 5.8;
-/// The scintillator, 25 mm of cadmium tungstate, g/cm².
+/// 25 mm of cadmium tungstate, in g/cm².
 const SCINTILLATOR: f64 = 19.8;
-/// Steps of the sum over energies.
 const BINS: u32 = 64;
 /// Curves are tabulated up to this areal mass, in steps of 1 g/cm².
 const MASS_MAX: u16 = 420;
 
-/// What goods are made of, as far as the beam can tell.
+/// The material classes that the beam can distinguish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Material {
-    /// Dry plants, paper, textiles, sugar: the mean of water and carbon is cellulose within one percent.
+    /// Dry plants, paper, textiles and sugar. Modelled as the mean of water and carbon, which is accurate to 1 %.
     Cellulose,
     /// Water, wet food, plastics.
     Water,
-    /// Minerals and light metals: as aluminium.
+    /// Minerals and light metals, modelled as aluminium.
     Mineral,
-    /// Iron, and what is near it.
+    /// Iron and similar metals.
     Iron,
 }
 
 impl Material {
     pub(super) const ALL: [Self; 4] = [Self::Cellulose, Self::Water, Self::Mineral, Self::Iron];
 
-    /// Mass attenuation, cm²/g.
+    /// Returns the mass attenuation coefficient, in cm²/g.
     fn attenuation(self, mev: f64) -> f64 {
         match self {
             Self::Cellulose => f64::midpoint(interpolate(&WATER, mev), interpolate(&CARBON, mev)),
@@ -83,7 +82,7 @@ impl Material {
     }
 }
 
-/// Log-log between the points; constant beyond the ends.
+/// Interpolates a table on a log-log scale. The result is constant outside the table's range.
 fn interpolate(values: &[f64; POINTS], mev: f64) -> f64 {
     let above = ENERGIES_MEV.partition_point(|energy| *energy < mev);
     match above {
@@ -96,10 +95,10 @@ fn interpolate(values: &[f64; POINTS], mev: f64) -> f64 {
     }
 }
 
-/// Transmission of one material at one endpoint, and back.
+/// An invertible table of transmission against areal mass, for one material and endpoint.
 #[derive(Debug, Clone)]
 struct Curve {
-    /// ln of the transmission of 0, 1, 2, ... g/cm²; strictly falling.
+    /// Natural log of the transmission at 0, 1, 2, ... g/cm². Strictly decreasing.
     log: Vec<f64>,
 }
 
@@ -122,42 +121,43 @@ impl Curve {
         Self { log }
     }
 
-    /// Areal mass, g/cm², from the natural log of a transmission; below 0 for more than open beam.
+    /// Converts a log transmission to areal mass in g/cm². The mass is negative if the transmission exceeds open beam.
     fn mass(&self, log: f64) -> f64 {
         self.mass_between(self.first_below(log), log)
     }
 
-    /// The first whole g/cm² that lets through less.
+    /// Returns the index of the first entry that is at most `log`.
     fn first_below(&self, log: f64) -> usize {
         self.log.partition_point(|value| *value > log)
     }
 
-    /// The same as [`Curve::mass`], with what [`Curve::first_below`] says.
+    /// Like [`TransmissionCurve::mass`], with a precomputed [`TransmissionCurve::first_below`].
     fn mass_between(&self, first_below: usize, log: f64) -> f64 {
         let above = first_below.clamp(1, self.log.len() - 1);
         let (low, high) = (self.log[above - 1], self.log[above]);
         ((above - 1) as f64 + (low - log) / (low - high)).min(f64::from(MASS_MAX))
     }
 
-    /// ln of the transmission of an areal mass; straight on through 0.
+    /// Returns the log transmission of an areal mass, extrapolating linearly below 0.
     fn log(&self, mass: f64) -> f64 {
         let at = (mass.max(0.0) as usize).min(self.log.len() - 2);
         self.log[at] + (self.log[at + 1] - self.log[at]) * (mass - at as f64)
     }
 }
 
-/// A beam with this endpoint, as the detectors see it.
+/// Lookup tables for a beam with a given endpoint energy, including the detector response.
 #[derive(Debug, Clone)]
 pub(super) struct Beam {
     curves: [Curve; 4],
-    /// Areal mass as cellulose, g/cm², of each corrected pixel value.
+    /// The cellulose-equivalent areal mass of each corrected pixel value, in g/cm².
     by_pixel: Vec<f32>,
-    /// For each material the first whole g/cm² that lets through no more than 0, 1, 2, ... g/cm² of cellulose.
+    /// For each material, the first curve index that transmits no more than 0, 1, 2, ... g/cm² of cellulose.
     from_cellulose: [Vec<usize>; 4],
 }
 
 impl Beam {
-    /// The beam with this endpoint; none outside [`ENDPOINTS_KEV`]. Multiples of 500 keV are computed once in a process.
+    /// Returns the beam for an endpoint, or `None` outside [`ENDPOINTS_KEV`]. Multiples of 500 keV are cached per
+    /// process.
     pub(super) fn of(endpoint_kev: u32) -> Option<Cow<'static, Self>> {
         const STEP_KEV: u32 = 500;
         const SLOTS: usize = (*ENDPOINTS_KEV.end() / STEP_KEV) as usize + 1;
@@ -179,7 +179,7 @@ impl Beam {
                 let mev = lowest + (f64::from(bin) + 0.5) * width;
                 let tungsten = interpolate(&TUNGSTEN, mev);
                 let absorbed = 1.0 - (-tungsten * SCINTILLATOR).exp();
-                // Photons (E0 - E) / E, each worth its energy E.
+                // The photon count (E0 - E) / E, weighted by the energy E.
                 (mev, (endpoint - mev) * (-tungsten * TARGET).exp() * absorbed)
             })
             .collect();
@@ -201,21 +201,21 @@ impl Beam {
         }
     }
 
-    /// The whole number next to a transmission in units of pixels, of halves the greater one; 0 of what is no number.
+    /// Converts a transmission to the nearest pixel value. Ties round up, and NaN becomes 0.
     #[inline(always)]
     pub(super) fn level(transmission: f64) -> u16 {
-        /// Added to a smaller number it leaves no room for fractions, and the whole number is in the lowest bits.
+        /// Adding 2^52 rounds a smaller value to an integer, which ends up in the low mantissa bits.
         const WHOLE: f64 = (1_u64 << 52) as f64;
         let pixel = (transmission * f64::from(TRANSMISSION_FULL))
             .max(0.0)
             .min(f64::from(u16::MAX));
-        // Of halves this is the even one.
+        // This rounds ties to even, which the next line corrects.
         let nearest = (pixel + WHOLE) - WHOLE;
         let up = if pixel - nearest >= 0.5 { 1.0 } else { 0.0 };
         (nearest + up + WHOLE).to_bits() as u16
     }
 
-    /// Areal mass as if it were cellulose, g/cm², where the transmission has this [`Beam::level`].
+    /// Returns the cellulose-equivalent areal mass for a [`Beam::level`], in g/cm².
     #[inline]
     pub(super) fn cellulose(&self, level: u16) -> f32 {
         self.by_pixel[usize::from(level)]
@@ -232,14 +232,14 @@ impl Beam {
         sum
     }
 
-    /// The areal mass of a material that lets through as much as this much cellulose, g/cm².
+    /// Converts an areal mass of cellulose to the mass of `material` with the same transmission, in g/cm².
     pub(super) fn as_material(&self, cellulose: f64, material: Material) -> f64 {
         match material {
             Material::Cellulose => cellulose,
             _ => {
                 let log = self.curves[0].log(cellulose);
                 let curve = &self.curves[material as usize];
-                // From the whole g/cm2 below it, it is a step or two.
+                // The target is only a step or two past the precomputed index, so search linearly.
                 let whole = (cellulose.max(0.0) as usize).min(usize::from(MASS_MAX));
                 let from = self.from_cellulose[material as usize][whole];
                 let further = curve.log[from..].iter().take_while(|value| **value > log).count();
@@ -248,7 +248,7 @@ impl Beam {
         }
     }
 
-    /// The areal mass of cellulose that lets through as much as this much of a material, g/cm².
+    /// Converts an areal mass of `material` to the mass of cellulose with the same transmission, in g/cm².
     pub(super) fn as_cellulose(&self, mass: f64, material: Material) -> f64 {
         self.curves[0].mass(self.curves[material as usize].log(mass))
     }
@@ -268,7 +268,7 @@ mod tests {
                 for mass in [0.0, 0.4, 7.3, 55.5, 180.0] {
                     assert!((curve.mass(curve.log(mass)) - mass).abs() < 1e-9);
                 }
-                // Attenuation for each gram falls with depth.
+                // Attenuation per gram decreases with depth.
                 assert!(curve.log(1.0).abs() > (curve.log(100.0) - curve.log(99.0)).abs());
             }
         }
@@ -277,7 +277,7 @@ mod tests {
 
     #[test]
     fn steel_absorbs_nine_tenths_in_somewhat_less_than_broad_beams_need() {
-        // Tenth-value layers of steel for broad beams, with what is scattered: 10 cm at 6 MV, 11 cm at 10 MV (NCRP 151).
+        // Broad-beam tenth-value layers of steel, which include scatter: 10 cm at 6 MV, 11 cm at 10 MV (NCRP 151).
         for (endpoint, broad_cm) in [(6_000, 10.0), (10_000, 11.0)] {
             let beam = Beam::of(endpoint).unwrap();
             let steel = &beam.curves[Material::Iron as usize];
@@ -297,7 +297,7 @@ mod tests {
         }
         assert!(beam.cellulose(Beam::level(1.0)).abs() < 1e-6);
         assert!(beam.cellulose(Beam::level(1.05)) < 0.0);
-        // 937.5 and 2,812.5 pixels.
+        // The first two cases are rounding ties: 937.5 and 2,812.5.
         for (transmission, level) in [(1.0 / 64.0, 938), (3.0 / 64.0, 2_813), (1.09, 65_400), (1.2, u16::MAX)] {
             assert_eq!(Beam::level(transmission), level, "{transmission}");
         }

@@ -1,42 +1,42 @@
-//! Silhouettes of people: as thick as a body, as large as one, and not what goods are.
+//! Finds silhouettes of people: regions with the thickness and size of a body that differ from the goods.
 //!
-//! A body is water, 8 to 40 cm of it. Whoever hides among goods takes some out, so a body shows as a hole that is not empty, and
-//! as a spot where there is nothing else; which of the two does not matter here. Sizes are those of adults and of
-//! children from school age on: sitting they are 0.6 to 1 m high and at least 0.25 m deep or wide (ranges of ISO 7250-2, rounded
-//! outwards). They may huddle, so a silhouette has no greatest width. Somebody who lies is left to the anomaly search, because
-//! the soft upper edge of every load is a long band of that thickness.
+//! A body is equivalent to 8 to 40 cm of water. Stowaways displace goods, so a body appears as a partly filled cavity
+//! in a load, or as a dense region in free space. Both are handled the same way.
+//!
+//! The size limits cover adults and school-age children, who are 0.6 to 1 m high and at least 0.25 m deep or wide when
+//! seated (ISO 7250-2 ranges, rounded outwards). People may huddle, so there is no maximum width. People lying down are
+//! left to the anomaly search, because the soft upper edge of any load is a long band of the same thickness.
 
 use super::View;
 use super::anomaly::field::{Region, Sums, Window, flanks, quantile};
 use super::anomaly::scene::Scene;
 use super::goods::Order;
 
-/// Areal mass of a body, g/cm².
+/// Areal mass of a body, in g/cm².
 pub(super) const AREAL: std::ops::Range<f32> = 8.0..40.0;
-/// Least width and height of somebody who sits or stands, millimetres.
+/// The minimum width and height of a seated or standing person.
 const UPRIGHT_MM: (f64, f64) = (250.0, 600.0);
-/// Nobody is taller, millimetres.
+/// The maximum height of a person.
 const HEIGHT_MAX_MM: f64 = 1_950.0;
-/// Least mass, kilograms: a part of a child may be hidden by its own side of a pallet.
+/// Set low, because part of a child may be hidden by an adjacent pallet.
 const MASS_MIN_KG: f64 = 20.0;
-/// What is this near to the thickness of the goods, as a share of it, is goods.
+/// A region counts as goods if the ratio of the goods' thickness to its own is in this range.
 const LIKE_GOODS: std::ops::Range<f32> = 0.6..1.6;
-/// The lower third of a soft edge is more than this many times as thick as the upper third.
+/// A region counts as a soft edge if its lower third is more than this many times as thick as its upper third.
 const SLOPE_MAX: f32 = 1.6;
-/// The most that are kept.
 const KEPT: usize = 16;
 
-/// A part of the image that a body could fill.
+/// An image region that may be a person.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Silhouette {
     pub(super) window: Window,
-    /// Median areal mass, g/cm².
+    /// Median areal mass, in g/cm².
     pub(super) areal: f32,
-    /// Mass of what fills it, kilograms.
+    /// Estimated total mass.
     pub(super) kg: f64,
 }
 
-/// What could be people, the largest first. From above there is none.
+/// Returns possible people, heaviest first. Always empty for a top view.
 pub(super) fn find(scene: &Scene, order: Order) -> Vec<Silhouette> {
     if scene.view == View::Above {
         return Vec::new();
@@ -62,7 +62,8 @@ pub(super) fn find(scene: &Scene, order: Order) -> Vec<Silhouette> {
     found
 }
 
-/// None if a region is goods of this typical thickness, their edge, or too tall or light.
+/// Converts a region to a silhouette. Returns `None` if it resembles goods or their edge, or is too tall or too light.
+/// `goods` is the median thickness of the goods.
 fn silhouette(region: Region, scene: &Scene, sums: &Sums, goods: Option<f32>) -> Option<Silhouette> {
     let Region { cells, bounds } = region;
     let mut masses: Vec<f32> = cells.iter().map(|&(column, row)| scene.mass.at(column, row)).collect();
@@ -86,11 +87,11 @@ fn silhouette(region: Region, scene: &Scene, sums: &Sums, goods: Option<f32>) ->
     })
 }
 
-/// Natural-log likelihood ratio for people of finding a silhouette, or none, when this share of the load was seen.
+/// Returns the natural-log likelihood ratio for people, given whether a silhouette was found.
 ///
-/// Several weigh no more than one, because a load that makes one by its unevenness makes more.
+/// Additional silhouettes add no weight, because an uneven load tends to produce several false positives.
 pub(super) fn log_ratio(found: bool, order: Order, seen: f64) -> f64 {
-    // Shares of containers with a silhouette: of honest ones, and of those with people. Working values.
+    // Working estimates of the probability of a silhouette, without and with people inside.
     let (honest, shown): (f64, f64) = match order {
         Order::Empty => (0.005, 0.9),
         Order::Homogeneous => (0.02, 0.7),

@@ -1,34 +1,34 @@
-//! Dead detector rows, whether the references report them or not, and their interpolation.
+//! Detects and interpolates dead detector rows, including those that the reference readings miss.
 //!
-//! A working row reads open beam sooner or later, and its reading changes as the vehicle passes. A row is dead if it has
-//! stayed dark, or stuck at one value, while the rows on both sides have not. A steel edge of the vehicle is as thin and as
-//! dark, but has air in front of it.
+//! A working row eventually reads open beam, and its value changes as the vehicle passes. A row is dead if it stays
+//! dark or constant while the rows on both sides do not. A steel edge can be equally thin and dark, but its row reads
+//! open beam before the vehicle arrives.
 
 use std::ops::Range;
 
 use multiversion::multiversion;
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
-/// A row is dark if its brightest pixel is below this share of those of its neighbours, which let at least so much through.
+/// Detects dark rows by comparing each row's brightest pixel with its neighbours'.
 const DARK: Dip = Dip {
     ratio: 0.6,
     beside_min: 0.3,
 };
-/// A row is stuck if the range of its values is below this share of those of its neighbours, which is at least so wide.
+/// Detects stuck rows by comparing each row's range of values with its neighbours'.
 const STUCK: Dip = Dip {
     ratio: 0.1,
     beside_min: 0.2,
 };
 
-/// A run of rows with far less of something than the rows beside it.
+/// Matches a run of rows whose values are below `ratio` times those of the adjacent rows.
 struct Dip {
     ratio: f32,
-    /// As a share of open beam.
+    /// The minimum value of the adjacent rows, as a fraction of open beam.
     beside_min: f32,
 }
 
 impl Dip {
-    /// Marks the runs of at most `longest` rows. `above` stands for what is above the first row.
+    /// Flags matching runs of up to `max_run` rows in `dead`. `above` is the value assumed above the first row.
     fn mark(&self, values: &[u16], above: u16, longest: usize, dead: &mut [bool]) {
         let beside_min = self.beside_min * f32::from(TRANSMISSION_FULL);
         let mut first = 0;
@@ -63,12 +63,12 @@ impl RowExtremes {
         }
     }
 
-    /// Takes in the levels of whole columns.
+    /// Updates the extremes from one or more complete columns.
     pub(super) fn observe(&mut self, levels: &[u16]) {
         widen_extremes(&mut self.darkest, &mut self.brightest, levels);
     }
 
-    /// Marks the rows that are dark or stuck, in runs of at most `longest`.
+    /// Flags runs of up to `max_run` dark or stuck rows in `dead`.
     pub(super) fn mark_dead(&self, longest: usize, dead: &mut [bool]) {
         let range = |(brightest, darkest): (&u16, &u16)| brightest.saturating_sub(*darkest);
         let ranges: Vec<u16> = self.brightest.iter().zip(&self.darkest).map(range).collect();
@@ -92,7 +92,7 @@ fn widen_extremes(darkest: &mut [u16], brightest: &mut [u16], levels: &[u16]) {
 pub(super) struct DeadRows {
     /// Runs that are short enough to be interpolated.
     pub(super) interpolated: Vec<Range<usize>>,
-    /// Longer runs, in which nothing is seen.
+    /// Runs that are too long to interpolate.
     pub(super) lost: Vec<Range<usize>>,
 }
 
@@ -112,7 +112,7 @@ impl DeadRows {
         rows
     }
 
-    /// Fills the short runs of a column in from the rows beside them, linearly in attenuation.
+    /// Fills a column's short dead runs by interpolating the attenuation of the adjacent rows linearly.
     pub(super) fn interpolate(&self, levels: &mut [u16]) {
         for run in &self.interpolated {
             let above = levels[run.start.checked_sub(1).unwrap_or(run.end)];
@@ -128,7 +128,7 @@ impl DeadRows {
     }
 }
 
-/// How many rows of these runs lie within those.
+/// Counts the rows of `runs` that lie within `rows`.
 pub(super) fn count_within(runs: &[Range<usize>], rows: &Range<usize>) -> usize {
     let shared = |run: &Range<usize>| run.end.min(rows.end).saturating_sub(run.start.max(rows.start));
     runs.iter().map(shared).sum()

@@ -14,7 +14,7 @@ const COUNTED_SCORE_MIN: f64 = 1.8;
 
 /// The number of features from [`anomaly_features`].
 const ANOMALY_FEATURES: usize = 3 * SIZES_MM.len() + 12;
-/// The end index of each subject's features.
+/// The exclusive end index of each feature group.
 const THICKER: usize = ANOMALY_FEATURES + SIZES_MM.len();
 const THINNER: usize = THICKER + ANOMALY_FEATURES;
 const BODIES: usize = THINNER + 4;
@@ -22,9 +22,9 @@ const LOAD: usize = BODIES + 7;
 const DARK: usize = LOAD + 1;
 const MACHINERY: usize = DARK + 2;
 const MASS: usize = MACHINERY + 2;
-/// The number of features of the image alone, before comparison with typical goods of its kind. The last is the goods' order.
+/// The number of features that do not depend on per-chapter statistics. The last is the declared packing.
 pub(super) const IMAGE_FEATURES: usize = MASS + 1;
-/// The number of features that goods of one chapter have in common.
+/// The number of load statistics (traits) that are compared with typical values for the declared chapter.
 pub const TRAITS: usize = 4;
 /// Marks a missing feature. It is below all values, so that trees give it a branch of its own.
 pub(super) const UNKNOWN: i32 = i32::MIN;
@@ -46,9 +46,9 @@ pub(super) enum Subject {
     Bodies,
     /// Blocks in the reefer unit.
     Machinery,
-    /// The mass against the declared one.
+    /// Measured versus declared mass.
     Mass,
-    /// The appearance of the goods against that of the declared kind.
+    /// The load's appearance versus that of the declared goods.
     Kind,
 }
 
@@ -105,7 +105,7 @@ pub(super) enum Condition {
 impl Condition {
     pub(super) const ALL: [Self; 5] = [Self::Depth, Self::Pitch, Self::Thickness, Self::Dark, Self::Misfit];
 
-    /// Its name, its unit, and how far it may lie beyond the range of the training images.
+    /// Returns the condition's name, its unit and its tolerance beyond the training range.
     pub(super) fn describe(self) -> (&'static str, &'static str, f64) {
         match self {
             Self::Depth => ("grey depth", "bits", 0.0),
@@ -133,9 +133,10 @@ impl Condition {
 pub struct Look {
     /// The features of the image alone, in thousandths.
     pub(super) own: [i32; IMAGE_FEATURES],
-    /// Thousandths, by [`Condition`].
+    /// In thousandths, indexed by [`Condition`].
     pub(super) conditions: [i32; CONDITIONS],
-    /// Density, unevenness and height of the goods, and how far they fill the side; none without declared goods and their mass.
+    /// The load's log density, log thickness variation, log height variation and fill fraction. `None` unless goods and
+    /// their mass are declared.
     pub traits: Option<[f64; TRAITS]>,
     /// Declared chapters of the Harmonised System with their shares of the mass, which add up to 1.
     pub chapters: Vec<(u8, f64)>,
@@ -191,12 +192,12 @@ impl Look {
         }
     }
 
-    /// Whether the image has only 8 bits: a picture for display, whose grey scale is not known.
+    /// Returns whether the image is an 8-bit export for display, with an unknown grey scale.
     pub fn is_coarse(&self) -> bool {
         self.conditions[Condition::Depth as usize] <= thousandths(8.0)
     }
 
-    /// The same image with a declaration that lacks the mass, for training.
+    /// Removes the features that need a declared mass, to augment training data.
     #[must_use]
     pub fn without_mass(mut self) -> Self {
         self.own[MACHINERY..MASS].fill(UNKNOWN);
@@ -204,7 +205,7 @@ impl Look {
         self
     }
 
-    /// The same image with a declaration that lacks the commodity codes, for training.
+    /// Removes the features that need commodity codes, to augment training data.
     #[must_use]
     pub fn without_codes(mut self) -> Self {
         if !self.chapters.is_empty() {

@@ -1,4 +1,4 @@
-//! What declared goods look like to a beam: what they are made of, and how much unevenness they explain.
+//! Derives the expected materials and packing of a load from its manifest.
 
 use std::collections::BTreeMap;
 
@@ -9,23 +9,23 @@ use super::beam::Material;
 /// How evenly goods fill a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Order {
-    /// Nothing is declared to be inside.
+    /// The container is declared empty.
     Empty,
-    /// One kind of goods in bulk or in bags: nothing explains a dense spot.
+    /// One kind of goods in bulk or in bags. No dense spots are expected.
     Homogeneous,
     /// One kind of goods in cartons, bales or drums, or on pallets.
     Packed,
     /// Groupage, or machines and their parts, which are dense in places.
     Mixed,
-    /// Goods without a code: they may be any of these.
+    /// The goods have no usable commodity code.
     Unknown,
 }
 
-/// What is declared, as far as an image can show it.
+/// The properties of the declared goods that affect an X-ray image.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Declared {
     pub(super) order: Order,
-    /// Materials with their shares of the mass, which add up to 1; empty if the goods are not named.
+    /// Materials and their mass fractions, which sum to 1. Empty if commodity codes are missing.
     pub(super) materials: Vec<(Material, f64)>,
 }
 
@@ -63,8 +63,8 @@ impl Declared {
         Self { order, materials }
     }
 
-    /// The standard deviation of a mass from the image, relative: composition within the material, direction of the rays,
-    /// scatter. An assumption, checked in the simulated port.
+    /// Returns the relative standard deviation of the measured mass, due to composition, ray direction and scatter. The
+    /// values are assumptions, checked in simulation.
     pub(super) fn relative_sigma(&self) -> f64 {
         match self.materials.len() {
             1 => 0.04,
@@ -74,16 +74,18 @@ impl Declared {
     }
 }
 
-/// The declared chapters of the Harmonised System with their shares of the mass; empty unless every item names one.
+/// Returns the declared Harmonised System chapters and their mass fractions. Empty unless every item has a valid
+/// chapter.
 ///
-/// Items count alike unless each of them has a mass.
+/// Items are weighted equally if any of them has no mass.
 pub(super) fn chapters(manifest: &Manifest) -> Vec<(u8, f64)> {
     let grams = |item: &GoodsItem| item.gross_mass_g.or(item.net_mass_g).filter(|grams| *grams > 0);
     let weighed = manifest.goods.iter().all(|item| grams(item).is_some());
     let mut chapters: BTreeMap<u8, f64> = BTreeMap::new();
     for item in &manifest.goods {
         let chapter = item.commodity_code.get(..2).and_then(|digits| digits.parse().ok());
-        // The nomenclature ends at 97; 98 and 99 are national and name no kind of goods.
+        // The nomenclature ends at chapter 97. Chapters 98 and 99 are for national use and do not identify a kind of
+        // goods.
         let Some(chapter @ 1..=97) = chapter else {
             return Vec::new();
         };
@@ -107,7 +109,7 @@ fn is_machinery(chapter: u8) -> bool {
     matches!(chapter, 73 | 82..=90)
 }
 
-/// What most goods of a chapter of the Harmonised System are made of.
+/// Returns the predominant material of a Harmonised System chapter.
 fn material_of(chapter: u8) -> Material {
     match chapter {
         // Meat, fish, milk, live plants, fresh fruit and vegetables, preserves; liquids; plastics and rubber.
@@ -116,7 +118,7 @@ fn material_of(chapter: u8) -> Material {
         25 | 28 | 31 | 68..=70 | 76 => Material::Mineral,
         // Ores; iron, copper, nickel and other metals; tools; machines, vehicles, arms.
         26 | 72..=75 | 78..=89 | 93 => Material::Iron,
-        // Also drinks: with their glass, a third of the mass, they have the electrons of cellulose.
+        // Includes drinks: with a third of their mass in glass, their electron density matches cellulose.
         _ => Material::Cellulose,
     }
 }

@@ -1,7 +1,7 @@
-//! The located container as a level grid of cells, from under its roof to above its floor.
+//! Rectifies the located container into a level grid of cells between its roof and floor.
 //!
-//! Columns are numbered as in the whole image, and are empty outside the container and between two boxes. An image in which no
-//! container is found is left as it is, in the rows that the scanner states.
+//! Columns have the same indices as in the whole image, and are empty outside the containers. If no container is found,
+//! the image is only cropped to the rows that the scanner reports.
 
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -15,14 +15,15 @@ use super::locate::{Body, Frame, Vehicle};
 use super::outline::Corners;
 use super::raster::{Cell, Raster, Taken};
 
-/// The image so far.
+/// The image received so far, with a lazily rectified view of the container.
 #[derive(Debug, Clone)]
 pub(super) struct Grid {
     raster: Arc<Raster>,
     view: View,
     /// No more strips are expected.
     finished: bool,
-    /// Both are computed on first use after a strip. An outline needs only the vehicle.
+    /// This and `rectified` are computed lazily and reset by each strip. They are separate because an outline only
+    /// needs the vehicle.
     vehicle: OnceLock<Option<Vehicle>>,
     rectified: OnceLock<Rectified>,
 }
@@ -30,16 +31,16 @@ pub(super) struct Grid {
 #[derive(Debug, Clone)]
 struct Rectified {
     rows: usize,
-    /// Column after column, each from top to bottom.
+    /// In column-major order, top to bottom.
     cells: Vec<Option<Cell>>,
 }
 
-/// Dead pixel rows across the container.
+/// Counts of total and dead pixel rows across the container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct RowCounts {
     pub(super) all: usize,
     pub(super) interpolated: usize,
-    /// Too many beside each other to be interpolated.
+    /// Dead rows in runs that are too long to interpolate.
     pub(super) lost: usize,
 }
 
@@ -73,7 +74,7 @@ fn unlocated_rows(raster: &Raster) -> Range<usize> {
     raster.stated_rows().unwrap_or(0..raster.rows())
 }
 
-/// A cell of a frame, interpolated between the four of the image around it.
+/// Samples a cell in `frame` coordinates by bilinear interpolation.
 fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Cell> {
     let (x, y) = frame.in_image(column as f64, row as f64);
     if frame.is_level() {
@@ -91,7 +92,7 @@ fn sample(raster: &Raster, frame: Frame, column: usize, row: usize) -> Option<Ce
 }
 
 impl Grid {
-    /// An image that begins with this strip, which is still to be pushed.
+    /// Creates an empty grid with the geometry of `strip`. The caller must still push the strip.
     pub(super) fn new(strip: &ImageStrip, view: View) -> Result<Self, String> {
         Ok(Self {
             raster: Arc::new(Raster::new(strip)?),
@@ -102,14 +103,14 @@ impl Grid {
         })
     }
 
-    /// Takes a strip in. Columns that came before are left out.
+    /// Adds a strip, skipping columns that were already received.
     pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
         self.vehicle.take();
         self.rectified.take();
         Arc::make_mut(&mut self.raster).push(strip)
     }
 
-    /// No more strips are expected.
+    /// Records that no more strips are expected.
     pub(super) fn finish(&mut self) {
         self.finished = true;
     }
@@ -124,7 +125,7 @@ impl Grid {
             .get_or_init(|| Rectified::of(&self.raster, self.vehicle()))
     }
 
-    /// The grid of each of two containers alone, from left to right; none unless there are two.
+    /// Returns a separate grid for each container, from left to right, if there are exactly two.
     pub(super) fn twins(&self) -> Option<[Self; 2]> {
         let vehicle = self.vehicle()?;
         let [left, right] = vehicle.bodies.as_slice() else {
@@ -144,12 +145,12 @@ impl Grid {
         cells.get(column * rows + row)?.as_ref()
     }
 
-    /// The image as it came.
+    /// Returns the unrectified image.
     pub(super) fn raster(&self) -> &Raster {
         &self.raster
     }
 
-    /// What was found in the image; none if no container was.
+    /// Returns the located vehicle, or `None` if no container was found.
     pub(super) fn vehicle(&self) -> Option<&Vehicle> {
         self.vehicle
             .get_or_init(|| Vehicle::locate(&self.raster, self.view))
@@ -165,47 +166,47 @@ impl Grid {
         self.raster.beam(energy)
     }
 
-    /// Columns of cells, and rows.
+    /// Returns `(columns, rows)` in cells.
     pub(super) fn size(&self) -> (usize, usize) {
         (self.raster.columns(), self.rectified().rows)
     }
 
-    /// Width and height of a cell, millimetres.
+    /// Returns the width and height of a cell.
     pub(super) fn cell_mm(&self) -> (f64, f64) {
         self.raster.cell_mm()
     }
 
-    /// Mean areal mass of a cell as cellulose, g/cm²; none if too little of it has come.
+    /// Returns a cell's mean cellulose-equivalent areal mass in g/cm², or `None` if too few of its pixels have arrived.
     #[inline]
     pub(super) fn areal(&self, column: usize, row: usize, energy: usize) -> Option<f64> {
         self.cell(column, row).map(|cell| f64::from(cell.areal[energy]))
     }
 
-    /// The same in the frame of a box, which goes on below its floor.
+    /// Like `areal`, but in the frame of `body`. `row` may be below the floor.
     pub(super) fn areal_of(&self, body: &Body, column: usize, row: usize) -> Option<f32> {
         sample(&self.raster, body.frame, column, row).map(|cell| cell.areal[0])
     }
 
-    /// Area of a cell that was seen, cm².
+    /// Returns the imaged area of a cell.
     #[inline]
     pub(super) fn area_cm2(&self, column: usize, row: usize) -> f64 {
         self.cell(column, row).map_or(0.0, |cell| f64::from(cell.area_cm2))
     }
 
-    /// Whether the beam failed to get through a cell.
+    /// Returns whether the beam failed to penetrate a cell.
     #[inline]
     pub(super) fn is_dark(&self, column: usize, row: usize) -> bool {
         self.cell(column, row).is_some_and(|cell| cell.dark)
     }
 
-    /// The box that a column lies in, or else the nearer end of the vehicle.
+    /// Returns the first container that ends after `column`, or else the last container.
     pub(super) fn body_at(&self, column: f64) -> Option<&Body> {
         let bodies = &self.vehicle()?.bodies;
         let holding = bodies.iter().find(|body| column < body.columns.end as f64);
         holding.or(bodies.last())
     }
 
-    /// The corners in the image of a rectangle of the grid, given as left, top, right and bottom.
+    /// Maps a rectangle of the grid to its corners in image pixels.
     pub(super) fn corners(&self, [left, top, right, bottom]: [f64; 4]) -> Corners {
         let body = self.body_at(left.midpoint(right));
         let frame = body.map_or_else(|| Frame::level(unlocated_rows(&self.raster).start), |body| body.frame);
@@ -215,13 +216,13 @@ impl Grid {
         })
     }
 
-    /// The corners in the image of these columns of a box, from its roof to its floor.
+    /// Returns the pixel corners of a container's `columns`, from roof to floor.
     pub(super) fn span_corners(&self, columns: &Range<usize>) -> Corners {
         let rows = self.body_at(columns.start as f64).map_or(0, |body| body.rows);
         self.corners([columns.start, 0, columns.end, rows].map(|cells| cells as f64))
     }
 
-    /// Pixel columns across the container in which the beam changed too much to be followed.
+    /// Counts the container's pixel columns in which the beam intensity changed too much to be corrected.
     pub(super) fn unsteady_columns(&self) -> usize {
         let bodies = self.vehicle().map(|vehicle| &vehicle.bodies);
         let under_air = |column: &usize| {
@@ -238,7 +239,7 @@ impl Grid {
         self.corners([column, -(roof_rows as f64), column, 0.0])[0].1
     }
 
-    /// The pixel rows that cross these columns of the grid.
+    /// Counts the total and dead pixel rows that cross the given grid columns.
     pub(super) fn row_counts(&self, (from, to): (usize, usize)) -> RowCounts {
         let [a, b, c, d] = self.corners([from as f64, 0.0, to as f64, self.size().1 as f64]);
         let rows = a.1.min(b.1) as usize..c.1.max(d.1) as usize;

@@ -1,9 +1,9 @@
-//! The part of an image that shows the load, and its mass.
+//! Determines the part of an image that shows the load, and estimates the load's mass.
 //!
-//! The load is what lies between the ends of the container, in the rows from below the roof to above the floor. What is seen
-//! there of the container itself are its two side walls; roof, floor, ends and corner posts lie outside. From above it is the
-//! other way round: roof and floor are in view, and the walls lie outside. So the empty container is taken off as an areal mass in
-//! each column, and the declared tare, most of which is not in view, is not used.
+//! The load region lies between the container's ends, roof and floor. In a side view, the only parts of the container
+//! in that region are the two side walls. In a top view, they are the roof and floor. Their areal mass is subtracted in
+//! each column. The declared tare is not used, because most of it (such as the ends and corner posts) lies outside the
+//! region.
 
 use portcullis_domain::manifest::Manifest;
 
@@ -15,73 +15,74 @@ use super::locate::{Body, END_MM, Floor, Side, Unit};
 use super::outline::Outline;
 use super::size_type::SizeType;
 
-/// Two side walls of corrugated steel of 1.6 mm, g/cm²: 2 x 0.16 cm x 7.86 g/cm3 x 1.2 for the corrugation. Their standard
-/// deviation covers sheets of 1.5 to 2 mm.
+/// Areal mass of two 1.6 mm corrugated steel walls, in g/cm²: 2 x 0.16 cm x 7.86 g/cm³ x 1.2 for the corrugation. The
+/// standard deviation covers sheets of 1.5 to 2 mm.
 pub(super) const WALLS: f64 = 3.0;
 const WALLS_SIGMA: f64 = 0.3;
-/// Two insulated walls of a refrigerated container, g/cm²: thin steel or aluminium skins, foam and lining.
+/// Areal mass of a reefer's two insulated walls, in g/cm²: thin steel or aluminium skins, foam and lining.
 const INSULATED: f64 = 4.5;
 const INSULATED_SIGMA: f64 = 1.2;
-/// Roof and floor, g/cm²: the same sheet once, 28 mm of plywood, and on average 2.2 for the cross members under it. Their deviation is
-/// that of sheets and of members of 3 to 4.5 mm.
+/// Areal mass of the roof and floor, in g/cm²: one wall sheet, 28 mm of plywood and an average of 2.2 for cross
+/// members. The standard deviation covers variation in the sheet, and members of 3 to 4.5 mm.
 const ROOF_AND_FLOOR: f64 = 5.9;
 const ROOF_AND_FLOOR_SIGMA: f64 = 0.8;
-/// The same with insulation.
+/// Like `ROOF_AND_FLOOR`, with insulation.
 const INSULATED_ROOF_AND_FLOOR: f64 = 7.4;
-/// A container may be longer or shorter in the image than its size code says by this factor, since the speed of the vehicle sets
-/// the distance of columns. Beyond the second factor, which doors and whole cells explain, lengths are corrected.
+/// The imaged and declared lengths may differ by this factor, because column spacing depends on vehicle speed. Lengths
+/// are corrected beyond `LENGTH_TOLERANCE`, which covers doors and rounding to cells.
 const LENGTH_OFF_MAX: f64 = 1.25;
 const LENGTH_OFF_USUAL: f64 = 1.04;
-/// The most that can stand in the way: a container full of steel, g/cm².
+/// The areal mass of a container filled with solid steel, in g/cm².
 const SOLID: f64 = 235.0 * 7.86;
-/// Below this there are no goods, g/cm²; from above, where a cross member of the floor weighs more than light goods do, below the other.
+/// The minimum areal mass that counts as goods, in g/cm². Top views need a higher value, because floor cross members
+/// are denser than light goods.
 const GOODS_MIN: f64 = 5.0;
 const GOODS_MIN_ABOVE: f64 = 14.0;
-/// Goods thinner than this say nothing about what they are made of, g/cm².
+/// The minimum areal mass for dual-energy material discrimination, in g/cm².
 const MATERIAL_MIN: f64 = 20.0;
 
-/// The load as far as it was seen.
+/// Measurements of the imaged part of the load.
 #[derive(Debug, Clone)]
 pub(super) struct Load {
-    /// First column of cells and one behind the last.
+    /// The half-open range of cell columns.
     pub(super) columns: (usize, usize),
-    /// Columns of the reefer unit, outside those of the load.
+    /// The columns of the reefer unit, which are not part of `columns`.
     pub(super) machinery: Option<(usize, usize)>,
-    /// The size and type code is that of a reefer.
+    /// Whether the size and type code indicates a reefer.
     pub(super) reefer_declared: bool,
-    /// The mass is that of the one declared container.
+    /// Whether the mass can be compared with the manifest: the image shows one container, with no length mismatch.
     pub(super) mass_comparable: bool,
     /// The end of the image that the front of the container points to.
     pub(super) front: Side,
-    /// True lengths over those that the stated pixel size gives.
+    /// The ratio of true lengths to lengths derived from the reported pixel size.
     stretch: f64,
-    /// Share of the load that was before the beam, 0 to 1.
+    /// The fraction of the load that was scanned, from 0 to 1.
     pub(super) coverage: f64,
     pub(super) length: Length,
     /// An end of a container is outside the image.
     pub(super) cut_off: bool,
-    /// Share of what was seen that the beam did not get through; of two containers, the greater.
+    /// The unpenetrated fraction of the imaged area. With two containers, the larger of their fractions.
     pub(super) dark_share: f64,
-    /// Mass of the goods in the columns that were seen, kilograms, with its standard deviation.
+    /// The mass of the goods in the imaged columns. `sigma_kg` is its standard deviation.
     pub(super) goods_kg: f64,
     pub(super) sigma_kg: f64,
-    /// What may be there besides, at most, where the beam did not get through, kilograms.
+    /// Upper bound on additional mass in the unpenetrated area.
     pub(super) hidden_kg_max: f64,
-    /// Areal mass of the walls as cellulose, g/cm².
+    /// Cellulose-equivalent areal mass of the walls, in g/cm².
     pub(super) walls: f64,
-    /// Below this there are no goods, g/cm².
+    /// The minimum areal mass that counts as goods, in g/cm².
     pub(super) goods_min: f64,
-    /// Median areal mass of the goods where there are any, as cellulose without the walls, g/cm².
+    /// Median cellulose-equivalent areal mass of the cells with goods, excluding the walls, in g/cm².
     pub(super) typical: f64,
 }
 
-/// The length of the container in the image against what is known of it.
+/// The result of comparing the container's imaged and expected lengths.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Length {
-    /// Nothing says whether all of it was seen.
+    /// There is no way to verify that the whole container was imaged.
     Unknown,
     Fits,
-    /// It is not the declared container, or the pixel size is far off.
+    /// Either this is not the declared container, or the reported pixel size is badly wrong.
     Misfit {
         seen_mm: f64,
         declared_mm: f64,
@@ -92,14 +93,14 @@ pub(super) enum Length {
 struct Extent {
     columns: (usize, usize),
     unit: Option<Unit>,
-    /// Columns that the load has, with those that did not come.
+    /// The number of columns in the load, including any that were not received.
     expected: f64,
     length: Length,
     stretch: f64,
 }
 
 impl Extent {
-    /// None while no container was found and more of the image is to come.
+    /// Returns `None` if no container has been found yet and more strips are expected.
     fn of(grid: &Grid, size_type: SizeType) -> Option<Self> {
         let Some(vehicle) = grid.vehicle() else {
             let columns = grid.size().0;
@@ -142,7 +143,7 @@ impl Extent {
             return Some(extent);
         };
         let off = (seen_mm / declared_mm).max(declared_mm / seen_mm);
-        // Too short is no contradiction while an end is out of view.
+        // A short length is not a mismatch if an end is out of view.
         let measured = whole || seen_mm > declared_mm;
         if measured && off <= LENGTH_OFF_MAX {
             extent.stretch = if off > LENGTH_OFF_USUAL {
@@ -166,8 +167,8 @@ impl Extent {
     }
 }
 
-/// Whether an end is outside the image. An image that was cropped to the container has no air around it either, but has like ends
-/// and the declared length.
+/// Returns whether a container end is outside the image. An image cropped to the container also has no air around it,
+/// but is recognised by its matching ends and declared length.
 fn is_cut_off(grid: &Grid, size_type: SizeType) -> bool {
     match grid.vehicle().map_or(&[][..], |vehicle| &vehicle.bodies) {
         [body] if !body.whole => {
@@ -183,7 +184,8 @@ fn is_cut_off(grid: &Grid, size_type: SizeType) -> bool {
     }
 }
 
-/// The greatest share of a container that the beam did not get through, so that a light one does not make up for its dark twin.
+/// Returns the larger unpenetrated fraction of two containers, so that a light container cannot offset a dark one.
+/// Returns `None` unless there are two.
 fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
     let share = |body: &Body| {
         let columns = body.columns.start.max(from)..body.columns.end.min(to);
@@ -198,7 +200,7 @@ fn darkest_share(grid: &Grid, (from, to): (usize, usize)) -> Option<f64> {
     twins.bodies.iter().map(share).reduce(f64::max)
 }
 
-/// By how many rows the floor of a box may be off.
+/// Returns the uncertainty of the floor's position, in rows.
 fn floor_sigma_rows(body: &Body) -> f64 {
     match body.floor {
         Floor::Stated => 0.0,
@@ -209,7 +211,7 @@ fn floor_sigma_rows(body: &Body) -> f64 {
 }
 
 impl Load {
-    /// Finds the load; none while no container was found and more of the image is to come.
+    /// Measures the load. Returns `None` if no container has been found yet and more strips are expected.
     pub(super) fn find(grid: &Grid, view: View, manifest: &Manifest, declared: &Declared) -> Option<Self> {
         let beam = grid.beam(0)?;
         let size_type = SizeType(&manifest.size_type);
@@ -252,7 +254,7 @@ impl Load {
             seen_columns += usize::from(lowest_g.is_some());
             floor_sigma_g += lowest_g.unwrap_or(0.0) * grid.body_at(column as f64).map_or(0.0, floor_sigma_rows);
         }
-        // The scanner may be wrong about the whole, and so may the declaration: the lesser share counts.
+        // Either the scanner's planned length or the declared length may be wrong, so use the lower coverage.
         let planned = grid.raster().share_of_planned().unwrap_or(1.0);
         let coverage = (seen_columns as f64 / extent.expected.max(1.0)).min(planned).min(1.0);
         let vehicle = grid.vehicle();
@@ -278,8 +280,8 @@ impl Load {
         })
     }
 
-    /// Each of two containers alone, from left to right; none unless there are two. The image does not say which one is declared, and
-    /// the truck may have changed its speed between them, so neither mass nor length is compared one by one.
+    /// Returns the grid and load of each container, from left to right, if there are exactly two. Mass and length are
+    /// not checked per container: either may be the declared one, and the truck's speed may have changed between them.
     pub(super) fn twins(&self, grid: &Grid, view: View, manifest: &Manifest) -> Option<[(Grid, Self); 2]> {
         let [left, right] = grid.twins()?.map(|grid| {
             let load = Self {
@@ -294,7 +296,8 @@ impl Load {
         Some([left?, right?])
     }
 
-    /// Size and position of a region, given as left, top, width and height in millimetres from the first cell of the grid.
+    /// Formats a region's size and position for a finding. `bounds_mm` is left, top, width and height, relative to the
+    /// grid's origin.
     pub(super) fn place(&self, grid: &Grid, view: View, bounds_mm: [f64; 4]) -> String {
         let (cell_width, cell_height) = grid.cell_mm();
         let [left, top, width, height] = bounds_mm;
@@ -320,7 +323,7 @@ impl Load {
     }
 }
 
-/// The boxes of the vehicle and the reefer unit, in pixels; none if no container was located.
+/// Returns the pixel outlines of the containers and the reefer unit, or `None` if no container was located.
 pub(super) fn outline(grid: &Grid, manifest: &Manifest) -> Option<Outline> {
     let vehicle = grid.vehicle()?;
     let extent = Extent::of(grid, SizeType(&manifest.size_type))?;
@@ -336,7 +339,7 @@ pub(super) fn outline(grid: &Grid, manifest: &Manifest) -> Option<Outline> {
     })
 }
 
-/// The median; 0 of nothing.
+/// Returns the median, or 0 if `values` is empty.
 fn median(values: &mut [f64]) -> f64 {
     let middle = values.len() / 2;
     if values.is_empty() {
@@ -345,7 +348,7 @@ fn median(values: &mut [f64]) -> f64 {
     *values.select_nth_unstable_by(middle, f64::total_cmp).1
 }
 
-/// What the goods are taken to be made of: as declared, else as two energies of the beam say, else cellulose.
+/// Returns the declared materials, falling back to a dual-energy estimate and then to cellulose.
 fn materials(grid: &Grid, columns: (usize, usize), declared: &Declared, walls: f64) -> Vec<(Material, f64)> {
     if !declared.materials.is_empty() {
         return declared.materials.clone();
@@ -356,7 +359,8 @@ fn materials(grid: &Grid, columns: (usize, usize), declared: &Declared, walls: f
     )]
 }
 
-/// The material for which both energies give the same mass; none if there is one energy or too little mass.
+/// Returns the material for which the two energies agree best on the mass. Returns `None` with a single energy or too
+/// little mass.
 fn by_two_energies(grid: &Grid, columns: (usize, usize), walls: f64) -> Option<Material> {
     let (low, high) = (grid.beam(0)?, grid.beam(1)?);
     let (_, rows) = grid.size();

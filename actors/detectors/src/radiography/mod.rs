@@ -1,35 +1,38 @@
-//! Transmission images to mass and anomalies, strip by strip, and what a vendor's recognition makes of the same image.
+//! Interprets X-ray transmission images, received strip by strip. Estimates the load's mass, detects anomalies and
+//! merges in vendor threat reports.
 //!
-//! # Where the container is
-//! Strips are corrected and binned (`raster`, `dead_rows`), the container is found among cab and chassis (`locate`), and its
-//! interior is made level (`grid`).
+//! # Locating the container
+//! Strips are corrected and binned (`raster`, `dead_rows`), the container is separated from the cab and chassis
+//! (`locate`), and its interior is rectified (`grid`).
 //!
-//! # What is weighed
-//! - **Mass.** Transmission becomes areal mass (`beam`), the walls of the container are taken off (`load`), and what is left
-//!   is compared with the declared mass: a weight for undeclared goods.
-//! - **Anomalies.** What differs from its surroundings (`anomaly`) beyond what the declared goods explain (`goods`) weighs for
-//!   narcotics and explosives (an image cannot tell one organic block from another), weapons if it is dense, and nuclear
-//!   material if it is thick enough for a shield.
-//! - **Silhouettes** of the size and thickness of a body (`body`) weigh for people, in free space and among goods.
-//! - **The air duct** of a reefer (`assess/duct`) weighs for narcotics if a slab fills it.
-//! - **Recognition** of a third party (`report`). It looks at the same image and shares its errors, so the greater of both
-//!   weights counts and not their sum.
+//! # Evidence
+//! - **Mass.** Transmission is converted to areal mass (`beam`), and the container's walls are subtracted (`load`). A
+//!   difference from the declared mass is evidence of undeclared goods.
+//! - **Anomalies.** A region that differs from its surroundings (`anomaly`) more than the declared goods explain
+//!   (`goods`) is evidence of both narcotics and explosives, since an image cannot distinguish organic materials. It
+//!   also indicates weapons if it is dense, and nuclear material if it is thick enough to be a shield.
+//! - **Silhouettes** with the size and thickness of a body (`body`) are evidence of people, in free space or among
+//!   goods.
+//! - **A slab in a reefer's air duct** (`assess/duct`) is evidence of narcotics.
+//! - **Vendor threat recognition** (`report`) uses the same image, so its errors are correlated with ours. The higher
+//!   of the two weights is used, rather than their sum.
 //!
-//! # Learned
-//! A model that was learned from images whose content is known (`model`) takes the place of these rules, once all of the load was
-//! seen. Where it abstains, or no container is found, rules weigh. A model that was trained on one site's own scans (`site`) searches for
-//! objects itself, and compares the look of the load (`signature`) with the declared goods.
+//! # Trained models
+//! A model trained on labelled images (`model`) replaces these rules once the whole load has been imaged. The rules
+//! still apply if the model abstains or no container is found. A model trained on one site's scans (`site`) runs its
+//! own object search, and compares the load's appearance (`signature`) with the declared goods.
 //!
-//! # Seeing
-//! What has not been before the beam was not seen, so the view is shielded until the pass has ended. It stays so if less than
-//! half of the container came, if the beam did not get through more than a quarter of what came, if the whole image lacks an
-//! end of it, or if neither the image nor the scanner says where the container is.
-//! It is degraded if any noticeable part is missing or dark, if no container is found
-//! in the stated rows, or if its length does not fit the declared one (`quality`).
+//! # Image quality
+//! The ability is `Shielded` (inconclusive) until the pass ends. It remains so if less than half the container was
+//! scanned, more than a quarter of the scanned area is unpenetrated, the finished image lacks an end of the container,
+//! or neither the image nor the scanner locates the container.
+//!
+//! The ability is `Degraded` if a noticeable part is missing or dark, no container is found in the reported rows, or
+//! its length does not match the declaration (see `quality`).
 //!
 //! # Limits
-//! Rays are taken as level: what they are longer at the edges of the fan is part of the stated error
-//! of 4 to 8 % for the mass. Scatter is not corrected. Goods are taken to be made of what their HS chapter is mostly made of.
+//! Rays are treated as horizontal. Their longer paths at the edges of the fan are included in the mass error of 4 to 8
+//! %. Scatter is not corrected. Goods are assumed to consist of the predominant material of their HS chapter.
 
 mod anomaly;
 mod appearance;
@@ -77,22 +80,22 @@ pub use size_type::SizeType;
 
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiography-areal/5";
-/// Name and version of weighing with a learned model; a digest of which model follows.
+/// Name and version when a trained model is used. The model's digest is appended.
 const LEARNED_VERSION: &str = "radiography-learned/4";
 
-/// Threat reports of one pass that are taken in; later ones are left out.
+/// The maximum number of threat reports per pass. Further reports are ignored.
 pub const REPORTS_MAX: usize = 16;
 
-/// With less of the load seen than this, the view is shielded, and with less than [`COVERAGE_CLEAR`] it is degraded.
+/// The view is shielded below this scanned fraction of the load, and degraded below [`COVERAGE_CLEAR`].
 const COVERAGE_MIN: f64 = 0.5;
 const COVERAGE_CLEAR: f64 = 0.93;
-/// With more of the load dark than this, the view is shielded, and with more than [`DARK_CLEAR`] it is degraded.
+/// The view is shielded above this unpenetrated fraction of the load, and degraded above [`DARK_CLEAR`].
 const DARK_MAX: f64 = 0.25;
 const DARK_CLEAR: f64 = 0.01;
-/// An image is weighed again after so many millimetres.
+/// `push_strip` requests a new interpretation each time the image grows by this length.
 const STRIDE_MM: f64 = 500.0;
 
-/// From where an image is taken.
+/// The direction from which an image is taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum View {
     /// From the side: rows from the roof down.
@@ -103,7 +106,7 @@ pub enum View {
 }
 
 impl View {
-    /// What the distance of a row is counted from.
+    /// Returns the phrase that follows a row distance in findings.
     fn rows_from(self) -> &'static str {
         match self {
             Self::Side => "below the roof",
@@ -112,42 +115,42 @@ impl View {
     }
 }
 
-/// What weighs images.
+/// The method used to score images.
 #[derive(Debug, Clone, Default)]
 pub enum ImageWeighing {
-    /// Rules.
+    /// The built-in rules.
     #[default]
     Rules,
-    /// A model that was learned.
+    /// A trained model.
     Learned(Arc<ImageModel>),
-    /// Rules, because the model that the policy names cannot be read here.
+    /// The built-in rules, as a fallback because this node cannot read the policy's model.
     Unreadable,
 }
 
-/// Interprets an image while it grows.
+/// Accumulates the strips of one pass and interprets the image.
 #[derive(Debug, Clone, Default)]
 pub struct RadiographyInterpreter {
     view: View,
     grid: Option<Grid>,
     reports: Vec<ThreatReport>,
-    /// Columns that had come when the image was last found worth weighing.
+    /// The number of columns received when image growth last triggered an update.
     weighed_columns: usize,
     strips_refused: u32,
     why_refused: Option<String>,
     strips_disordered: u32,
     passed: bool,
     weighing: ImageWeighing,
-    /// Name and version, if a model weighs.
+    /// Overrides `VERSION` when a trained model is used.
     version: Option<String>,
 }
 
 impl RadiographyInterpreter {
-    /// Nothing seen yet.
+    /// Creates a rule-based interpreter for side views.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The same for images that are taken from there.
+    /// Creates a rule-based interpreter for the given view.
     #[must_use]
     pub fn seen_from(view: View) -> Self {
         Self {
@@ -156,7 +159,7 @@ impl RadiographyInterpreter {
         }
     }
 
-    /// Has images weighed so.
+    /// Sets the scoring method.
     #[must_use]
     pub fn weighed_by(mut self, weighing: ImageWeighing) -> Self {
         self.version = match &weighing {
@@ -170,19 +173,20 @@ impl RadiographyInterpreter {
         self
     }
 
-    /// Name and version of what weighs.
+    /// Returns the name and version of the scoring method.
     pub fn version(&self) -> &str {
         self.version.as_deref().unwrap_or(VERSION)
     }
 
-    /// Takes columns in. True if enough has come since the last time to be worth weighing.
+    /// Adds a strip. Returns `true` if the caller should interpret again: after the first accepted or first rejected
+    /// strip, and whenever the image has grown enough.
     pub fn push_strip(&mut self, strip: &ImageStrip) -> bool {
         let taken = match &mut self.grid {
             Some(grid) => grid.push(strip),
             None => match Grid::new(strip, self.view) {
                 Ok(mut grid) => {
                     let taken = grid.push(strip);
-                    // A first strip of no use must not fix what all others have to look like.
+                    // A rejected first strip must not determine the geometry for later strips.
                     if !matches!(taken, Taken::Refused(_)) {
                         self.grid = Some(grid);
                     }
@@ -210,14 +214,14 @@ impl RadiographyInterpreter {
         worth
     }
 
-    /// Takes in what a vendor's recognition says about the image.
+    /// Adds a vendor's threat report for the image.
     pub fn push_report(&mut self, report: &ThreatReport) {
         if self.reports.len() < REPORTS_MAX {
             self.reports.push(report.clone());
         }
     }
 
-    /// The vehicle is through: what is known now is about all of it.
+    /// Ends the pass, after which the image can be assessed.
     pub fn finish(&mut self) {
         self.passed = true;
         if let Some(grid) = &mut self.grid {
@@ -225,12 +229,12 @@ impl RadiographyInterpreter {
         }
     }
 
-    /// Whether the strips form one image: none was rejected.
+    /// Returns `true` if no strip was rejected.
     pub fn took_all_strips(&self) -> bool {
         self.strips_refused == 0
     }
 
-    /// The mass of the load in what was seen, with its standard deviation, kilograms; none unless the container was
+    /// Returns the mass of the imaged load and its standard deviation, in kilograms, or `None` if the container was not
     /// located.
     pub fn goods_kg(&self, manifest: &Manifest) -> Option<(f64, f64)> {
         let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
@@ -238,7 +242,7 @@ impl RadiographyInterpreter {
         Some((load.goods_kg, load.sigma_kg))
     }
 
-    /// Where the container is in the image; none if it was not located.
+    /// Returns the container's position in the image, or `None` if it was not located.
     pub fn outline(&self, manifest: &Manifest) -> Option<Outline> {
         load::outline(self.grid.as_ref()?, manifest)
     }

@@ -1,17 +1,17 @@
-//! Images weighed by a model that was learned from images whose content is known.
+//! Scores X-ray images with a model trained on labelled images.
 //!
-//! For each way of hiding there is a sum of decision trees over the figures of a look, in milli-decibans: how much more often
-//! such an image is seen when something is hidden that way. A family weighs what its ways do together. The steps of all trees add up
-//! to the weight without a remainder, so an officer reads what it consists of.
+//! Each concealment method has an additive ensemble of decision trees over the image features. Its output is a
+//! log-likelihood ratio in milli-decibans. A threat family's weight combines those of its methods. The contributions of
+//! the tree splits add up exactly, so an officer can see a breakdown of the weight.
 //!
 //! # Abstaining
-//! Trees say nothing reliable beyond their training data. A model records the range of scanners and loads that it has seen
-//! (`training`) and abstains outside it. A model of algorithm 1 has no such record and asks about other figures: it loads and keeps its
-//! digest, and always abstains.
+//! Trees do not extrapolate reliably. A model records the range of scanners and loads in its training data
+//! (`training`), and abstains outside that range. Algorithm 1 models have no such record and use different features.
+//! They still load with an unchanged digest, but always abstain.
 //!
-//! # Goods against the declaration
-//! The model knows how densely goods of each chapter of the Harmonised System are usually packed, how much neighbouring packages
-//! differ, and how even their height is. What fits other chapters better than the declared ones speaks for exchanged goods.
+//! # Comparison with the declared goods
+//! The model stores the typical packing density, variation between packages and variation in height for each Harmonised
+//! System chapter. A load that fits other chapters better than the declared ones is evidence of substituted goods.
 
 mod training;
 
@@ -31,43 +31,42 @@ use super::site::structure_match::StructureMatch;
 use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
 
-/// What the bytes of every such model begin with; the algorithm follows.
+/// The prefix of an encoded model. The algorithm version follows it.
 const MAGIC: [u8; 6] = *b"PCIMAG";
-/// Version of the figures and of the way of weighing; a model of a later one is refused.
+/// The algorithm version of tree models, which defines their features and scoring. Unknown versions are rejected.
 const ALGORITHM: u16 = 2;
-/// The version of site models, which have other parts.
+/// Site models, which have a different layout.
 const SITE: u16 = 3;
-/// The version of site models that also know reefer units, floors or end walls.
+/// Site models with baselines for reefer units, floors or end walls.
 const SITE_WITH_STRUCTURES: u16 = 4;
-/// The version of models that have a site model for 8-bit exports beside their trees.
+/// Tree models with an embedded site model for 8-bit exports.
 const WITH_EXPORTS: u16 = 5;
-/// The version before models recorded their training data.
+/// Tree models that do not record their training ranges.
 const UNRECORDED: u16 = 1;
-/// Greatest length of names in bytes.
 const NAME: usize = 200;
-/// Greatest number of ways of hiding.
+/// The maximum number of concealment methods per view.
 const WAYS: usize = 64;
-/// Chapters of the Harmonised System.
+/// The number of Harmonised System chapters.
 const CHAPTERS: usize = 99;
-/// Fewer images say too little about a chapter to compare others with it.
+/// A chapter needs this many training images to be considered as an alternative to the declared chapters.
 const IMAGES_MIN: u32 = 5;
-/// Figures that trees ask about.
+/// The number of inputs to the trees.
 const FIGURES: usize = IMAGE_FEATURES + 1 + TRAITS;
-/// No walk through all trees of a way may add up to more without signs, milli-decibans.
+/// Limit on the sum of absolute contributions along any path through a method's trees, in milli-decibans.
 const SUM_LIMIT: i64 = 1_000_000_000;
-/// Subjects that a finding names; the others are summed up.
+/// The number of feature groups listed in a finding. The rest are reported as one sum.
 const NAMED: usize = 2;
-/// A weight from here on is explained, milli-decibans: such an image is twice as common with something hidden.
+/// The minimum weight that produces an explanatory finding, in milli-decibans. Equals a likelihood ratio of 2.
 const EXPLAINED: i32 = 3_000;
 
-/// How goods look: the middle and the spread of each trait, thousandths.
+/// The distribution of each load trait (such as density) for a class of goods, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Looks {
-    /// The middle of each.
+    /// The central value of each trait.
     pub middle: [i32; TRAITS],
-    /// The standard deviation of each, above 0.
+    /// The standard deviation of each trait. Must be positive.
     pub spread: [i32; TRAITS],
-    /// How many images say so.
+    /// The number of training images.
     pub images: u32,
 }
 
@@ -81,12 +80,12 @@ impl Looks {
     }
 }
 
-/// What goods look like, as images of honest containers show it.
+/// The typical appearance of goods, estimated from images of compliant containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Customary {
-    /// All goods: what a chapter that is not listed is taken for.
+    /// Statistics over all goods, used for unlisted chapters.
     pub all: Looks,
-    /// By chapter of the Harmonised System, in ascending order.
+    /// Statistics per Harmonised System chapter, sorted by chapter.
     pub chapters: Vec<(u8, Looks)>,
 }
 
@@ -99,7 +98,7 @@ impl Customary {
             .map_or(&self.all, |(_, looks)| looks)
     }
 
-    /// The figures of an image that trees ask about.
+    /// Returns the inputs to the trees: the image's features, followed by its comparison with the declared goods.
     pub fn figures(&self, look: &Look) -> Vec<i32> {
         let against = self
             .against(look)
@@ -107,10 +106,10 @@ impl Customary {
         look.own.into_iter().chain(against).collect()
     }
 
-    /// How much better other chapters than the declared ones fit, natural logarithm of a likelihood ratio; and by how many
-    /// deviations each trait differs from the declared ones. None unless goods and mass are declared.
+    /// Returns the natural-log likelihood ratio of other chapters to the declared chapters, followed by each trait's
+    /// z-score against the declared chapters. Returns `None` unless goods and mass are declared.
     fn against(&self, look: &Look) -> Option<[f64; 1 + TRAITS]> {
-        /// Beyond so many deviations the bells are only tails.
+        /// Z-scores are clamped, because the normal model is unreliable in its tails.
         const TAIL: f64 = 4.0;
         let mut figures = [0.0; 1 + TRAITS];
         let traits = look.traits.filter(|_| !look.chapters.is_empty())?;
@@ -148,36 +147,37 @@ impl Customary {
     }
 }
 
-/// One way of hiding something, and how it shows.
+/// A concealment method and the trees that detect it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Way {
-    /// What is hidden.
+    /// The threat that is concealed.
     pub family: ThreatFamily,
-    /// In words, such as `goods in the place of others`.
+    /// The description used in findings, such as `goods in the place of others`.
     pub name: String,
-    /// The weight before any tree, milli-decibans.
+    /// The base weight, in milli-decibans.
     pub bias: i32,
-    /// The trees.
+    /// The trees whose outputs are added to `bias`.
     pub trees: Vec<Tree>,
 }
 
-/// What a model knows of images from one side.
+/// A model's parameters for one view.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ViewParts {
-    /// What goods look like.
+    /// The typical appearance of goods.
     pub customary: Customary,
-    /// The ways of hiding that it knows.
+    /// The concealment methods that the model detects.
     pub ways: Vec<Way>,
 }
 
-/// What a model is made of.
+/// The unvalidated parameters of a model.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageParts {
-    /// For people: what it was learned from.
+    /// A human-readable description of the training data.
     pub name: String,
-    /// For images from the side.
+    /// Parameters for side views.
     pub side: ViewParts,
-    /// For images from above: what they tell beyond one from the side. Without ways, rules weigh them.
+    /// Parameters for top views, which score the evidence beyond that of the side view. If `ways` is empty, the rules
+    /// are used.
     pub above: ViewParts,
 }
 
@@ -217,22 +217,22 @@ impl ImageParts {
     }
 }
 
-/// A model that was checked. Immutable; known by the digest of its canonical bytes.
+/// A validated, immutable model, identified by the digest of its canonical encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageModel {
     parts: ImageParts,
-    /// From the side and from above.
+    /// The training ranges for side and top views.
     training: Option<[Training; 2]>,
-    /// Of a site model, whose `parts` have only a name.
+    /// Set for site models, whose `parts` contain only a name.
     site: Option<SiteParts>,
-    /// The structures of which that site had enough honest ones.
+    /// Baselines for the structures that had enough compliant examples at the site.
     structures: Vec<StructureMatch>,
-    /// The site model that searches side views in 8 bits, on which `parts` abstain.
+    /// The site model for 8-bit side views, on which the trees in `parts` abstain.
     exports: Option<Box<Self>>,
     digest: CachedDigest,
 }
 
-/// Every pass asks for the digest, and a model has a megabyte. Whatever changes the model resets this.
+/// Cached because every pass needs the digest, and a model is about 1 MB. Any change to the model must reset it.
 #[derive(Debug, Clone, Default)]
 struct CachedDigest(OnceLock<Digest>);
 
@@ -245,10 +245,10 @@ impl PartialEq for CachedDigest {
 impl Eq for CachedDigest {}
 
 impl ImageModel {
-    /// Checks the parts. Until [`ImageModel::trained_on`] says what it has seen, the model abstains.
+    /// Validates `parts` and builds a model. It abstains until [`ImageModel::trained_on`] records its training ranges.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// Fails if a limit is exceeded, the chapters are unsorted or duplicated, or a tree is malformed.
     pub fn new(parts: ImageParts) -> Result<Self, String> {
         within("bytes in the name", parts.name.len(), NAME)?;
         parts.side.check()?;
@@ -263,10 +263,11 @@ impl ImageModel {
         })
     }
 
-    /// A site model, trained on these side views. It abstains on images that are far from their range.
+    /// Builds a site model that was trained on the side views in `images`. It abstains on images far outside their
+    /// range.
     ///
     /// # Errors
-    /// What is wrong with the parts.
+    /// Fails if `site` is invalid.
     pub fn of_site<'a>(name: &str, site: SiteParts, looks: impl IntoIterator<Item = &'a Look>) -> Result<Self, String> {
         let name = &name[..(0..=NAME.min(name.len()))
             .rfind(|at| name.is_char_boundary(*at))
@@ -295,21 +296,21 @@ impl ImageModel {
         })
     }
 
-    /// What it is made of, if it is a site model.
+    /// Returns the site parameters if this is a site model.
     pub fn site(&self) -> Option<&SiteParts> {
         self.site.as_ref()
     }
 
-    /// The same, with the classifier of a site model to search side views in 8 bits.
+    /// Embeds the classifier of the site model `other`, for searching 8-bit side views.
     ///
     /// # Errors
-    /// When this is a site model or does not record its training data, or the other is no site model.
+    /// Fails if `self` is a site model or has no training ranges, or if `other` is not a site model.
     pub fn with_exports(self, other: &Self) -> Result<Self, String> {
         if self.site.is_some() || self.training.is_none() {
-            return Err("it is a site model, or a model of 0.2.0".to_owned());
+            return Err("the base model is a site model or was trained by version 0.2.0".to_owned());
         }
         let (Some(site), Some([training, _])) = (&other.site, other.training) else {
-            return Err("the model for exports is no site model".to_owned());
+            return Err("the model for exports is not a site model".to_owned());
         };
         let exports = Self::with_site(other.parts.name.clone(), site.clone(), training)?;
         Ok(Self {
@@ -318,12 +319,12 @@ impl ImageModel {
         })
     }
 
-    /// The site model that searches side views in 8 bits, if it has one.
+    /// Returns the embedded site model for 8-bit side views, if any.
     pub fn exports(&self) -> Option<&Self> {
         self.exports.as_deref()
     }
 
-    /// The model as it was before [`ImageModel::with_exports`], with that digest.
+    /// Reverses [`ImageModel::with_exports`], restoring the original digest.
     #[must_use]
     pub fn without_exports(self) -> Self {
         Self {
@@ -332,8 +333,8 @@ impl ImageModel {
         }
     }
 
-    /// A site model that also compares structures with these honest ones, each with its shipment. One that fewer than 8 shipments
-    /// show is left out. A model that is no site model stays as it is.
+    /// Adds structure baselines from compliant `(shipment, picture)` pairs. Structures seen in fewer than 8 shipments
+    /// are skipped. Has no effect unless this is a site model.
     #[must_use]
     pub fn with_structures(self, pictures: &[(u64, &StructurePicture)]) -> Self {
         let wanted = Structure::ALL.into_iter().filter(|_| self.site.is_some());
@@ -343,7 +344,7 @@ impl ImageModel {
         }
     }
 
-    /// How many honest pictures of a structure it compares others with.
+    /// Returns the number of compliant reference pictures for `structure`.
     pub fn references(&self, structure: Structure) -> usize {
         let known = self.structures.iter().find(|known| known.structure == structure);
         known.map_or(0, StructureMatch::len)
@@ -353,18 +354,19 @@ impl ImageModel {
         &self.structures
     }
 
-    /// Whether it has parts that 0.3.0 cannot read.
+    /// Returns whether the model has parts that version 0.3.0 cannot read.
     pub(crate) fn is_extended(&self) -> bool {
         !self.structures.is_empty() || self.exports.is_some()
     }
 
-    /// The four-digit HS headings whose look it knows, in ascending order; none unless it is a site model.
+    /// Returns the four-digit HS headings that the model can compare loads with, in ascending order. Empty unless this
+    /// is a site model.
     pub fn headings(&self) -> Vec<u16> {
         let goods = self.site.as_ref().and_then(|site| site.goods.as_ref());
         goods.map(|goods| goods.headings()).unwrap_or_default()
     }
 
-    /// Why it abstains on an image, if it does.
+    /// Returns the reason why the model abstains on an image, if any.
     pub(super) fn unlike(&self, view: View, look: &Look) -> Option<String> {
         match &self.training {
             Some([side, above]) => if view == View::Side { side } else { above }.unlike(look),
@@ -372,7 +374,7 @@ impl ImageModel {
         }
     }
 
-    /// Records the images that it was trained on, from the side and from above. It abstains on images unlike them.
+    /// Records the ranges of the side-view and top-view training images. The model abstains outside these ranges.
     #[must_use]
     pub fn trained_on<'a>(
         self,
@@ -385,17 +387,17 @@ impl ImageModel {
         }
     }
 
-    /// Whether it records what it was trained on, which models of 0.2.0 do not.
+    /// Returns whether the model has training ranges. Models from version 0.2.0 do not.
     pub(crate) fn records_training(&self) -> bool {
         self.training.is_some()
     }
 
-    /// Whether bytes begin as those of an image model.
+    /// Returns whether `bytes` start with the image model header.
     pub(crate) fn begins(bytes: &[u8]) -> bool {
         bytes.starts_with(&MAGIC)
     }
 
-    /// What all its parts were trained on, in words.
+    /// Describes the training data, including that of an embedded site model.
     pub fn training_data(&self) -> String {
         match &self.exports {
             Some(exports) => format!("{}; {}", self.parts.name, exports.parts.name),
@@ -403,12 +405,12 @@ impl ImageModel {
         }
     }
 
-    /// What it is made of.
+    /// Returns the model's parameters.
     pub fn parts(&self) -> &ImageParts {
         &self.parts
     }
 
-    /// What policies name it by.
+    /// Returns the digest by which policies refer to the model.
     pub fn digest(&self) -> Digest {
         *self.digest.0.get_or_init(|| Digest::of(&to_bytes(self)))
     }
@@ -420,7 +422,7 @@ impl ImageModel {
         }
     }
 
-    /// What an image weighs for each family that the model knows, or why the model abstains.
+    /// Scores an image for each family that the model covers. Fails with the reason if the model abstains.
     pub(super) fn weigh(&self, view: View, look: &Look) -> Result<Vec<Weighed>, String> {
         let ViewParts { customary, ways } = self.parts.of(view);
         if ways.is_empty() {
@@ -435,7 +437,7 @@ impl ImageModel {
             let scores: Vec<Score<'_>> = ways.map(|way| way.score(&figures)).collect();
             let best = scores.iter().max_by_key(|score| score.total)?;
             let weight = match view {
-                // Each way's share of its family is part of its bias, so their likelihood ratios add up.
+                // Each method's bias includes its prior share of the family, so the likelihood ratios can be summed.
                 View::Side => together(&scores),
                 View::Above => best.total.clamp(-WEIGHT_CAP, WEIGHT_CAP),
             };
@@ -449,27 +451,27 @@ impl ImageModel {
     }
 }
 
-/// What a model makes of an image for one family.
+/// A model's result for one threat family.
 pub(super) struct Weighed {
     pub(super) family: ThreatFamily,
-    /// Milli-decibans.
+    /// In milli-decibans.
     pub(super) weight: i32,
-    /// If it speaks for the family: what it consists of, and what adds most.
+    /// The weight's breakdown and its largest contributor, if the weight reaches `EXPLANATION_THRESHOLD`.
     pub(super) reason: Option<(Finding, Subject)>,
 }
 
-/// The weight of the sum of likelihood ratios.
+/// Sums the likelihood ratios of `scores`, and returns the result in milli-decibans.
 fn together(scores: &[Score<'_>]) -> i32 {
     let natural = |score: &Score<'_>| f64::from(score.total) * std::f64::consts::LN_10 / 10_000.0;
     let terms: Vec<f64> = scores.iter().map(natural).collect();
     milli_decibans(log_sum(&terms), -WEIGHT_CAP, WEIGHT_CAP)
 }
 
-/// What one way of hiding weighs.
+/// The score of one concealment method.
 struct Score<'a> {
     way: &'a Way,
     total: i32,
-    /// What each figure adds.
+    /// The contribution of each input.
     shares: [i32; FIGURES],
 }
 
@@ -486,7 +488,7 @@ impl Way {
 }
 
 impl Score<'_> {
-    /// What the weight of its family consists of, and what adds most.
+    /// Returns a finding that breaks down the family's `weight`, and the feature group that contributes most.
     fn reason(&self, weight: i32) -> (Finding, Subject) {
         let mut sums = Subject::ALL.map(|subject| {
             let of_it = self

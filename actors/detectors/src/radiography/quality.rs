@@ -1,4 +1,4 @@
-//! How well the container was seen, and the findings that say so.
+//! Rates the quality of an image and reports its defects as findings.
 
 use portcullis_domain::evidence::Ability;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -8,11 +8,11 @@ use super::load::{Length, Load};
 use super::locate::{Side, Vehicle};
 use super::{COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, RadiographyInterpreter};
 
-/// With a larger share of its rows interpolated, the view is degraded.
+/// The view is degraded if a larger fraction of the container's rows is interpolated.
 const INTERPOLATED_CLEAR: f64 = 0.05;
 
 impl RadiographyInterpreter {
-    /// The pass is over and showed all of the load: what a learned model may be asked about.
+    /// Returns whether the pass has ended and covers the whole load, as whole-image models require.
     pub(super) fn saw_all(&self, grid: &Grid, load: &Load) -> bool {
         self.passed && grid.outlined() && load.coverage >= COVERAGE_CLEAR && !load.cut_off
     }
@@ -91,13 +91,13 @@ impl RadiographyInterpreter {
     }
 }
 
-/// Nothing more is planned, and an end is not in the image. How much is missing then rests on the pixel size, which the speed of the
-/// vehicle sets.
+/// Returns whether a container end is missing and no more columns are planned. The missing length cannot be estimated
+/// reliably, because the pixel size depends on the vehicle's speed.
 fn ends_too_soon(grid: &Grid, load: &Load) -> bool {
     load.cut_off && grid.raster().share_of_planned().is_none_or(|share| share >= 1.0)
 }
 
-/// Such as `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
+/// Describes the located containers, for example `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
 fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
     let (left, top) = vehicle
         .bodies

@@ -1,5 +1,6 @@
-//! The image as it arrives, binned into cells of about 3 cm: enough for whatever is looked for, and bounded however fine the
-//! pixels are. Pixels are corrected for their references, dead rows and the drift of the beam, and become areal mass.
+//! Bins incoming strips into cells of about 3 cm. This resolves all objects of interest, and bounds the size regardless
+//! of pixel pitch. Pixels are corrected for dark and air references, dead rows and beam drift, and then converted to
+//! areal mass.
 
 use std::borrow::Cow;
 use std::ops::{Range, RangeInclusive};
@@ -10,35 +11,37 @@ use portcullis_domain::reading::{EnergyImage, ImageStrip, RowRange, TRANSMISSION
 use super::beam::{Beam, ENDPOINTS_KEV, PENETRATION_LIMIT};
 use super::dead_rows::{DeadRows, RowExtremes};
 
-/// Wanted size of a cell, micrometres.
+/// The target cell size, in micrometres.
 const CELL_UM: u32 = 30_000;
-/// Fine columns, which show the sheets of a reefer unit, are at least this wide, micrometres.
+/// The minimum width of the fine columns that resolve a reefer unit's metal sheets, in micrometres.
 const FINE_UM: u32 = 4_000;
-/// Pixels may be this far apart, micrometres: finer is not built, coarser shows nothing that is looked for.
+/// The supported pixel pitch, in micrometres. Finer scanners do not exist, and coarser ones cannot resolve objects of
+/// interest.
 pub const PITCH_UM: RangeInclusive<u32> = 1_000..=50_000;
-/// No image is longer than the longest road vehicle with air around it, micrometres.
+/// The maximum image length, in micrometres: the longest road vehicle plus a margin.
 pub const LENGTH_MAX_UM: u64 = 30_000_000;
-/// No image is higher than a portal, micrometres.
+/// The maximum image height, in micrometres: the height of a portal.
 pub const HEIGHT_MAX_UM: u64 = 8_000_000;
-/// Dead rows are interpolated across this distance, micrometres, and at least across so many rows.
+/// Dead runs are interpolated up to this height in micrometres, or up to `INTERPOLATED_ROWS` rows if that is more.
 const INTERPOLATED_UM: u32 = 60_000;
 const INTERPOLATED_ROWS: u32 = 3;
-/// Rows of air at the top that are needed to follow the beam, and the most that are used.
+/// The minimum and maximum number of air rows at the top that are used to correct beam drift.
 const AIR_ROWS: RangeInclusive<usize> = 4..=32;
-/// Rows above the stated ones that are never taken for air.
+/// This many rows above the reported container rows are never used as air.
 const AIR_MARGIN: usize = 2;
-/// Air ends where a row differs from the first ones by more than this share.
+/// The air region ends at a row that differs from the top rows by more than this fraction.
 const AIR_SPREAD: f64 = 0.06;
-/// A beam that changes by more than this is not followed.
+/// Larger relative changes in beam intensity are not corrected.
 const BEAM_CHANGE_MAX: f64 = 0.2;
 /// The level of [`PENETRATION_LIMIT`].
 const DARK_LEVEL: u16 = (PENETRATION_LIMIT * TRANSMISSION_FULL as f64 + 0.5) as u16;
-/// An image whose least signal is within these levels is coarsely quantised: 8 bits give steps of 235 and more.
+/// An image is coarsely quantised if its lowest non-zero level is in this range. 8-bit images have steps of 235 or
+/// more.
 const COARSE_STEP: RangeInclusive<u16> = 2 * DARK_LEVEL..=480;
-/// Distinct values are counted among one pixel in so many.
+/// The sampling stride for counting distinct pixel values.
 const COUNTED_ONE_IN: usize = 13;
 
-/// What all strips of an image have in common.
+/// The properties that all strips of an image must share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Geometry {
     height: u32,
@@ -89,7 +92,8 @@ impl Geometry {
         })
     }
 
-    /// The first pixel row of each row of cells, and the height. No cell straddles a limit of the stated rows.
+    /// Returns the pixel row boundaries of the cell rows, from 0 to the image height. They are aligned with the
+    /// reported container rows.
     fn row_edges(&self, step: usize) -> Vec<usize> {
         let height = self.height as usize;
         let stated = self.container_rows;
@@ -106,7 +110,7 @@ impl Geometry {
 /// Sums over the pixels of a cell.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 struct Sums {
-    /// Areal mass as cellulose, g/cm², for each energy.
+    /// Cellulose-equivalent areal mass at each energy, in g/cm².
     areal: [f32; 2],
     pixels: u16,
     /// Pixels below the penetration limit at every energy.
@@ -120,60 +124,60 @@ struct RowRun {
     height: usize,
 }
 
-/// What was seen in a cell.
+/// The measurements of one cell.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Cell {
-    /// Mean areal mass as cellulose, g/cm², for each energy.
+    /// Mean cellulose-equivalent areal mass at each energy, in g/cm².
     pub(super) areal: [f32; 2],
     pub(super) area_cm2: f32,
-    /// The beam did not get through.
+    /// The beam did not penetrate the cell.
     pub(super) dark: bool,
 }
 
-/// What came of a strip.
+/// The result of adding a strip.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Taken {
-    /// All of it is new and in order.
+    /// The strip follows the previous strip and has only new columns.
     InOrder,
-    /// It is not where the last one ended.
+    /// The strip does not start where the previous strip ended, or repeats columns.
     OutOfOrder,
-    /// Nothing of it could be used, for this reason.
+    /// The strip is unusable, for the given reason.
     Refused(String),
 }
 
-/// The image so far, with all its rows.
+/// The binned, uncropped image received so far.
 #[derive(Debug, Clone)]
 pub(super) struct Raster {
     geometry: Geometry,
     beams: Vec<Cow<'static, Beam>>,
-    /// Pixels of a whole cell, across and down.
+    /// The width and height of a full cell, in pixels.
     cell_pixels: (usize, usize),
     row_edges: Vec<usize>,
-    /// Column after column, each from top to bottom.
+    /// In column-major order, top to bottom.
     sums: Vec<Sums>,
-    /// What the sums come to.
+    /// Derived from `sums`.
     cells: Vec<Option<Cell>>,
-    /// Mean areal mass at the first energy in fine columns and the rows of cells, g/cm²; 0 where nothing has come.
+    /// Mean areal mass at the first energy per fine column and cell row, in g/cm². Zero where no data was received.
     fine: Vec<f32>,
-    /// Which pixel columns have come.
+    /// Whether each pixel column has been received.
     covered: Vec<bool>,
     next_column: u32,
     columns_planned: Option<u32>,
-    /// Pixel columns whose top rows were flat like air, but too far from open beam to be followed.
+    /// Pixel columns whose top rows were flat like air, but too far from open beam for drift correction.
     unfollowed: Vec<usize>,
     extremes: RowExtremes,
-    /// Rows whose references showed no beam in any strip.
+    /// Rows whose references showed no beam in at least one strip.
     reported_dead: Vec<bool>,
     dead_rows: DeadRows,
-    /// The lowest level above 0 that any pixel had.
+    /// The lowest non-zero level of any pixel.
     least_signal: u16,
-    /// A bit for each pixel value that was met, and their count, until there are more than 8 bits hold.
+    /// A bitset of the sampled pixel values. Updates stop once there are more than 8 bits can represent.
     values: Vec<u64>,
     distinct: usize,
 }
 
 impl Raster {
-    /// An image that begins with this strip, which is still to be pushed.
+    /// Creates an empty raster with the geometry of `strip`. The caller must still push the strip.
     pub(super) fn new(strip: &ImageStrip) -> Result<Self, String> {
         let geometry = Geometry::of(strip)?;
         let beams = geometry.endpoints_kev[..geometry.energies]
@@ -203,7 +207,7 @@ impl Raster {
         })
     }
 
-    /// Takes a strip in. Columns that came before are left out.
+    /// Adds a strip, skipping columns that were already received.
     pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
         if let Err(why) = self.check(strip) {
             return Taken::Refused(why);
@@ -280,7 +284,7 @@ impl Raster {
         Ok(())
     }
 
-    /// The pixels as levels of transmission: 0 is dark and [`TRANSMISSION_FULL`] is open beam.
+    /// Converts pixels to transmission levels, where 0 is dark and [`TRANSMISSION_FULL`] is open beam.
     fn correct(&mut self, energy: &EnergyImage) -> Vec<u16> {
         let mut levels = energy.pixels.clone();
         if let Some(references) = &energy.references {
@@ -312,12 +316,12 @@ impl Raster {
         }
     }
 
-    /// Whether its pixels have no more distinct values than 8 bits hold.
+    /// Returns whether the distinct pixel values fit in 8 bits.
     pub(super) fn has_8_bits(&self) -> bool {
         self.distinct <= 256
     }
 
-    /// Whether its pixels use most of the values of 8 bits, and no others.
+    /// Returns whether the distinct pixel values fit in 8 bits and use most of that range.
     pub(super) fn fills_8_bits(&self) -> bool {
         self.has_8_bits() && self.distinct > 200
     }
@@ -330,7 +334,8 @@ impl Raster {
         self.dead_rows = DeadRows::of(&dead, longest);
     }
 
-    /// Scales a column so that the air at its top is open beam. False if that air is too far from open beam.
+    /// Scales a column so that the air at its top reads as open beam. Returns `false` if the drift is too large to
+    /// correct.
     fn follow_beam(&self, levels: &mut [u16]) -> bool {
         let stated = self.geometry.container_rows;
         let above = stated.map_or(levels.len(), |rows| (rows.first as usize).saturating_sub(AIR_MARGIN));
@@ -362,7 +367,7 @@ impl Raster {
         runs
     }
 
-    /// Adds a column of pixels, given as its levels at each energy, to its cells in these rows.
+    /// Adds one pixel column to the cells of `run`. `low` and `high` are its levels at each energy.
     fn bin(&mut self, column: usize, run: &RowRun, low: &[u16], high: Option<&[u16]>) {
         // A constant height unrolls the loops over a cell's few pixels. These heights cover pixels of 3 to 12 mm.
         macro_rules! unrolled_for {
@@ -406,13 +411,13 @@ impl Raster {
         Some(self.least_signal).filter(|step| COARSE_STEP.contains(step))
     }
 
-    /// What the sums of a cell come to; none if too little of it has come.
+    /// Converts sums to a cell. Returns `None` if too few of its pixels have arrived.
     ///
-    /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image a pixel of 0 says
-    /// only that less than half a step came through, which is several times that limit. It is given that transmission, and a
-    /// cell is dark only if none of its pixels has a signal.
+    /// A cell is dark if most of its pixels are below the penetration limit. In a coarsely quantised image, a zero
+    /// pixel only means less than half a grey step, which is several times that limit. Such pixels are treated as half
+    /// a step, and a cell is only dark if all its pixels are zero.
     fn resolve(&self, sums: Sums) -> Option<Cell> {
-        // A quarter of a whole cell, since cells at the edges are cut.
+        // Require only a quarter of a full cell, because edge cells are partial.
         if usize::from(sums.pixels) * 4 < self.cell_pixels.0 * self.cell_pixels.1 {
             return None;
         }
@@ -433,7 +438,7 @@ impl Raster {
         })
     }
 
-    /// What was seen in a cell; none if too little of it has come.
+    /// Returns a cell, or `None` if too few of its pixels have arrived.
     #[inline]
     pub(super) fn cell(&self, column: usize, row: usize) -> Option<Cell> {
         let rows = self.rows();
@@ -444,7 +449,7 @@ impl Raster {
         }
     }
 
-    /// Mean areal mass of a cell as cellulose at the first energy, g/cm².
+    /// Returns a cell's mean cellulose-equivalent areal mass at the first energy, in g/cm².
     #[inline]
     pub(super) fn areal(&self, column: usize, row: usize) -> Option<f32> {
         Some(self.cell(column, row)?.areal[0])
@@ -454,7 +459,8 @@ impl Raster {
         FINE_UM.div_ceil(self.geometry.column_um) as usize
     }
 
-    /// Mean areal mass of a narrow stretch of a row of cells, g/cm². Outside the image is air.
+    /// Returns the mean areal mass of a narrow segment of a cell row, in g/cm². Positions outside the image count as
+    /// air.
     #[inline]
     pub(super) fn fine_areal(&self, middle_mm: f64, width_mm: f64, row: usize) -> f32 {
         let (rows, fine_mm) = (self.rows(), self.fine_pixels() as f64 * self.column_mm());
@@ -473,18 +479,18 @@ impl Raster {
         self.beams.get(energy).map(AsRef::as_ref)
     }
 
-    /// Columns of cells.
+    /// Returns the number of cell columns.
     pub(super) fn columns(&self) -> usize {
         self.cells.len() / self.rows()
     }
 
-    /// Rows of cells.
+    /// Returns the number of cell rows.
     #[inline]
     pub(super) fn rows(&self) -> usize {
         self.row_edges.len() - 1
     }
 
-    /// Width and height of a cell, millimetres.
+    /// Returns the width and height of a cell.
     pub(super) fn cell_mm(&self) -> (f64, f64) {
         (
             self.cell_pixels.0 as f64 * self.column_mm(),
@@ -492,19 +498,19 @@ impl Raster {
         )
     }
 
-    /// Distance of two pixel columns, millimetres.
+    /// Returns the horizontal pixel pitch.
     pub(super) fn column_mm(&self) -> f64 {
         f64::from(self.geometry.column_um) / 1_000.0
     }
 
-    /// The rows of cells that the scanner states for the container.
+    /// Returns the container rows reported by the scanner, in cells.
     pub(super) fn stated_rows(&self) -> Option<Range<usize>> {
         let cell_row = |row: u32| self.row_edges.partition_point(|edge| *edge < row as usize);
         let rows = self.geometry.container_rows?;
         Some(cell_row(rows.first)..cell_row(rows.end))
     }
 
-    /// Column and row of the pixel corner nearest to a position in cells, within the image.
+    /// Converts cell coordinates to the nearest pixel corner, clamped to the image.
     pub(super) fn pixel(&self, column: f64, row: f64) -> (u32, u32) {
         let row = row.clamp(0.0, self.rows() as f64);
         let whole = (row as usize).min(self.rows() - 1);
@@ -514,12 +520,12 @@ impl Raster {
         (column.round() as u32, row.round() as u32)
     }
 
-    /// How many pixel columns have come.
+    /// Returns the number of pixel columns received.
     pub(super) fn columns_seen(&self) -> usize {
         self.covered.iter().filter(|covered| **covered).count()
     }
 
-    /// The share of the planned columns that has come; none if the scanner plans none.
+    /// Returns the fraction of the planned columns received, or `None` if the scanner reports no planned length.
     pub(super) fn share_of_planned(&self) -> Option<f64> {
         let planned = self.columns_planned.filter(|planned| *planned > 0)?;
         Some(self.columns_seen() as f64 / f64::from(planned))
@@ -531,12 +537,12 @@ impl Raster {
         first.is_some_and(|first| self.covered[first..].iter().any(|covered| !covered))
     }
 
-    /// The column of cells of each pixel column in which the beam could not be followed.
+    /// Returns the cell column of each pixel column whose beam drift could not be corrected.
     pub(super) fn unfollowed(&self) -> impl Iterator<Item = usize> {
         self.unfollowed.iter().map(|column| column / self.cell_pixels.0)
     }
 
-    /// Pixel rows of air above the container that it takes to follow the beam.
+    /// The number of pixel rows of air above the container that drift correction needs.
     pub(super) const HEADROOM: u32 = *AIR_ROWS.start() as u32 + AIR_MARGIN as u32;
 
     pub(super) fn dead_rows(&self) -> &DeadRows {
@@ -554,7 +560,7 @@ fn count_dark(low: &[u16], high: &[u16]) -> u16 {
     count
 }
 
-/// The mean level of the flat run at the top of a column; none if it is too short to be air.
+/// Returns the mean level of the flat run at the top of a column, or `None` if it is too short to be air.
 fn air_level(top: &[u16]) -> Option<f64> {
     let mut first: [u16; 3] = *top.first_chunk()?;
     first.sort_unstable();
@@ -572,7 +578,7 @@ fn apply_references(pixels: &mut [u16], dark: &[u16], gains: &[f64]) {
     }
 }
 
-/// Takes a level times `gain` as its transmission.
+/// Replaces each level with the level for a transmission of `level * gain`.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn scale(levels: &mut [u16], gain: f64) {
     for level in levels {
@@ -580,10 +586,10 @@ fn scale(levels: &mut [u16], gain: f64) {
     }
 }
 
-/// The lowest level above 0.
+/// Returns the lowest non-zero level.
 #[multiversion(targets("x86_64+avx512f", "x86_64+avx2"))]
 fn least_signal(levels: &[u16]) -> u16 {
-    // 0 wraps around to the highest.
+    // Subtracting 1 wraps 0 to `u16::MAX`, so the minimum ignores zeros.
     let below = levels
         .iter()
         .fold(u16::MAX, |least, level| least.min(level.wrapping_sub(1)));

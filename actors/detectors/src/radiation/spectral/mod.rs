@@ -1,16 +1,16 @@
-//! Gamma spectra of a portal to nuclides and a weight for nuclear material.
+//! Identifies nuclides in a portal's gamma spectra and computes the weight of evidence for nuclear material.
 //!
-//! - [`nuclides`]: published gamma lines and what each nuclide usually is
-//! - [`response`], [`templates`]: what a detector shows of them behind some shieldings; computed, not measured
-//! - [`grid`], [`rebinning`]: spectra of any calibration on common bins
-//! - [`slices`]: spectra of a second, and the background
-//! - [`fit`]: the likelihood of background plus templates, with nuisance parameters for what the templates get wrong
-//! - [`explain`]: class, names and weight of the best explanation
-//! - [`goods`]: goods that radiate by themselves
+//! - [`nuclides`]: published gamma lines and the class of each nuclide
+//! - [`response`], [`templates`]: computed (not measured) detector spectra of each nuclide behind several shieldings
+//! - [`grid`], [`rebinning`]: map spectra with any calibration onto common bins
+//! - [`slices`]: one-second spectra and the background
+//! - [`fit`]: the likelihood of background plus templates, with nuisance parameters for template errors
+//! - [`explain`]: the class, nuclides and weight of the best fit
+//! - [`goods`]: naturally radioactive goods
 //!
-//! While the vehicle passes, the weight is provisional and nothing is named. When it is through, the whole pass is explained
-//! at the gain that suits it best, and so are up to two windows of four seconds that stand out of it, in which a source that
-//! passes is not diluted. That there was a choice among windows costs likelihood, so a longer pass buys no evidence.
+//! During a pass, the weight is provisional and no nuclides are reported. Afterwards, the summed spectrum is fitted at
+//! the best-matching gain. So are up to two anomalous four-second windows, because summing dilutes a passing source.
+//! The likelihood is penalised for the number of candidate windows, so a longer pass does not inflate the evidence.
 
 mod attenuation;
 mod background;
@@ -58,26 +58,26 @@ use templates::Templates;
 /// Name and version of this interpreter.
 pub const VERSION: &str = "radiation-spectral/3";
 
-/// How many seconds a pass is taken to have if nobody says.
+/// The default expected length of a pass, in seconds.
 pub const PLANNED_SECONDS: usize = 16;
-/// How often an interpretation may move forward, microseconds.
+/// Minimum length of a slice, and thus the shortest interval between fits, in microseconds.
 const SECOND_US: u64 = 1_000_000;
-/// How many samples a second is taken to have.
+/// The assumed sample rate.
 const SAMPLES_A_SECOND: usize = 4;
-/// How many seconds at an end of the pass stand in for a background that was not measured.
+/// Without a measured background, this many seconds from one end of the pass are used instead.
 const END_SECONDS: usize = 2;
-/// Seconds that are kept; a pass that is longer is seen as a whole and in its last seconds only.
+/// Limit on stored one-second slices. Older slices only contribute to the summed spectrum.
 const SECONDS_MAX: usize = 240;
-/// With less than this share of the time live, counts are too distorted to call the view clear.
+/// Below this live-time fraction, counts are too distorted for `Ability::Clear`.
 const LIVE_SHARE_CLEAR: f64 = 0.5;
-/// A second belongs to the vehicle if its counts leave the background by this share and by three deviations.
+/// The portal is occupied while counts differ from the background by this fraction and by three standard deviations.
 const OCCUPIED_SHARE: f64 = 0.05;
-/// Evidence of neutrons, as a natural log, at which an alarm is noted: 1,000 to 1.
+/// Neutron evidence above which an alarm is reported: the natural log of 1,000 to 1.
 const NEUTRON_ALARM: f64 = 6.9;
-/// While the vehicle passes, the spectrum is explained anew whenever the count rate has grown by this factor.
+/// During a pass, the spectrum is refitted whenever the count rate has grown by this factor.
 const GROWN: f64 = 1.5;
 
-/// The templates of a kind of detector at its usual resolution, made once in a process.
+/// Returns the templates for a detector type at its nominal resolution. They are computed once per process.
 pub fn templates_of(detector: &Detector) -> &'static Templates {
     static MADE: [OnceLock<Templates>; Detector::ALL.len()] = [const { OnceLock::new() }; Detector::ALL.len()];
     let kind = Detector::ALL
@@ -87,39 +87,41 @@ pub fn templates_of(detector: &Detector) -> &'static Templates {
     MADE[kind].get_or_init(|| Templates::new(Detector::ALL[kind]))
 }
 
-/// The seconds in which the count rate shows a vehicle.
+/// The interval during which the count rate indicates a vehicle in the portal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Occupancy {
-    /// First second, from 1.
+    /// The first occupied second, counting from 1.
     pub first: usize,
-    /// Last second.
+    /// The last occupied second.
     pub last: usize,
 }
 
-/// Interprets the spectra of a pass while it happens.
+/// Interprets the spectra of a pass incrementally, as samples arrive.
 #[derive(Debug, Clone)]
 pub struct SpectralInterpreter {
     goods: Option<(&'static str, &'static str)>,
     planned: usize,
     background: Option<SpectralBackground>,
-    /// Known once a spectrum has come.
+    /// `None` until the first spectrum arrives.
     spectrometer: Option<Spectrometer>,
     current: Option<Slice>,
     seconds: Vec<Slice>,
     total: Option<Slice>,
-    /// The count rate of the window that was last explained while the vehicle passed.
+    /// The count rate of the window used in the latest provisional fit.
     explained_cps: f64,
     best: Option<Tracked>,
-    /// The count rate peaks like a point source, where natural nuclides were named.
+    /// Set if natural nuclides were identified, but the count rate peaks like a point source.
     point: bool,
     neutrons: Counting,
     passed: bool,
 }
 
 impl SpectralInterpreter {
-    /// Starts a pass. Without a background the quieter end of the pass stands in, which is a finding and never speaks for
-    /// innocence. The manifest says which goods may radiate by themselves. `planned_seconds` is how long the pass is expected
-    /// to be.
+    /// Starts a pass with an expected length of `planned_seconds`. `manifest` is checked for naturally radioactive
+    /// goods.
+    ///
+    /// If `background` is `None`, the quieter end of the pass is used instead. This produces a finding, and the weight
+    /// is then never negative.
     pub fn new(background: Option<SpectralBackground>, manifest: Option<&Manifest>, planned_seconds: usize) -> Self {
         let gross = background.as_ref().and_then(SpectralBackground::gross).copied();
         let planned_samples = planned_seconds.saturating_mul(SAMPLES_A_SECOND);
@@ -139,7 +141,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// Takes the next sample and says what everything so far weighs, provisionally.
+    /// Processes the next sample and returns the provisional weights.
     pub fn push(&mut self, sample: &RadiationSample) -> Progress {
         self.neutrons.push(SampleCounts::of(sample));
         if self.spectrometer.is_none() {
@@ -164,7 +166,7 @@ impl SpectralInterpreter {
         self.progress()
     }
 
-    /// The vehicle is through: what is known now is about all of it.
+    /// Ends the pass and returns the final weights.
     pub fn finish(&mut self) -> Progress {
         self.end_second();
         self.passed = true;
@@ -199,7 +201,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// Explains the last seconds if the count rate has grown, so that a strong source weighs even if the pass never ends.
+    /// Fits the latest window if the count rate has grown, so that a strong source counts even if the pass never ends.
     fn look_ahead(&mut self) {
         let Some(window) = profile::sum(self.seconds.iter().rev().take(WINDOW)) else {
             return;
@@ -236,7 +238,7 @@ impl SpectralInterpreter {
         ends.min_by(|a, b| a.cps().total_cmp(&b.cps()))
     }
 
-    /// The explanation of the whole pass, unless a part of it shows something worse.
+    /// Returns the most alarming explanation among those of the whole pass and its anomalous windows.
     fn verdict(&self) -> Option<Tracked> {
         let whole = self.total.as_ref()?;
         let mut found = Vec::from_iter(self.explain(whole, 1));
@@ -248,7 +250,7 @@ impl SpectralInterpreter {
                     .filter_map(|window| self.explain(window, self.seconds.len() / 2)),
             );
         }
-        // A source that is there all the time is part of a background that comes from the pass.
+        // A background estimated from the pass includes any constant source, so search for peaks as well.
         let harmless = found.iter().all(|one| one.explanation.class.is_harmless());
         if harmless && !self.background_measured() {
             found.extend(self.spectrometer.as_ref()?.explain_peaks(whole));
@@ -262,18 +264,18 @@ impl SpectralInterpreter {
             .reduce(|best, next| if rank(&next) > rank(&best) { next } else { best })
     }
 
-    /// The highest neutron counts in words, if they are an alarm.
+    /// Describes the peak neutron counts if the evidence exceeds the alarm threshold.
     fn neutron_alarm(&self) -> Option<String> {
         let scan = self.neutrons.view.neutron.as_ref()?;
         (scan.evidence() > NEUTRON_ALARM).then(|| scan.highest())
     }
 
-    /// Whether there is a gamma alarm that nothing harmless explains.
+    /// Returns whether there is a gamma alarm without a harmless explanation.
     fn unexplained(&self) -> bool {
         self.point || self.explanation().is_some_and(|best| !best.class.is_harmless())
     }
 
-    /// What everything so far weighs.
+    /// Returns the weights and ability for the samples so far.
     pub fn progress(&self) -> Progress {
         let neutrons = &self.neutrons.view;
         let neutron = neutrons
@@ -283,14 +285,14 @@ impl SpectralInterpreter {
         let gamma = self.explanation().map_or(0, Explanation::weight);
         let both = gamma.saturating_add(neutron).clamp(-WEIGHT_CAP, WEIGHT_CAP);
         let weight = if self.unexplained() {
-            // Quiet neutron detectors take nothing from a gamma alarm.
+            // The absence of neutrons must not weaken a gamma alarm.
             both.max(gamma).max(milli_decibans(UNEXPLAINED, 0, WEIGHT_CAP))
         } else if self.background_measured() {
             both
         } else if self.explanation().is_some_and(Explanation::alarms) || self.neutron_alarm().is_some() {
             both.max(0)
         } else {
-            // Against a guessed background only an alarm weighs.
+            // With an estimated background, only alarms carry weight.
             0
         };
         let reader = self.spectrometer.as_ref().map(|spectrometer| &spectrometer.reader);
@@ -309,7 +311,7 @@ impl SpectralInterpreter {
         }
     }
 
-    /// What the pass came to.
+    /// Returns the weights, ability and findings of the pass.
     pub fn interpretation(&self) -> Interpretation {
         let progress = self.progress();
         Interpretation {
@@ -329,12 +331,13 @@ impl SpectralInterpreter {
         self.background.as_ref()
     }
 
-    /// Full seconds so far.
+    /// Returns the number of stored one-second slices.
     pub fn seconds(&self) -> usize {
         self.seconds.len()
     }
 
-    /// When the vehicle was there, as far as count rates show it: above the background by a source, below it by shadow.
+    /// Estimates when the vehicle was in the portal. A source raises the count rate above the background, and the
+    /// vehicle's shielding lowers it.
     pub fn occupancy(&self) -> Option<Occupancy> {
         let background = self.background.as_ref()?;
         let known = background.relative_deviation();
@@ -353,7 +356,7 @@ impl SpectralInterpreter {
     }
 }
 
-/// A background out of seconds of the pass itself.
+/// Estimates a background from slices of the pass itself.
 fn pass_background(seconds: &[Slice]) -> Option<SpectralBackground> {
     SpectralBackground::of(profile::sum(seconds)?, None, Origin::Pass)
 }

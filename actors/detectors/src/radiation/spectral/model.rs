@@ -1,11 +1,12 @@
-//! The counts that an explanation expects, and their derivatives by its parameters.
+//! The forward model of the spectral fit: predicts counts and their derivatives with respect to the parameters.
 //!
-//! Templates are computed, so they are wrong in ways that neighbouring bins share: the crystal has another size, the
-//! shielding another thickness, the surroundings scatter more or less, gain and resolution are a little off. Each of these is
-//! a nuisance parameter with a normal prior. A short measurement leaves them at their priors, and a long one learns them
-//! instead of asking for another nuclide.
+//! Computed templates have errors that are correlated across neighbouring bins: crystal size, shielding thickness,
+//! scatter from the surroundings, gain and resolution all differ in practice. Each is a nuisance parameter with a
+//! normal prior. In a short measurement they stay near their priors. In a long one they absorb mismatches that would
+//! otherwise be fitted with a spurious nuclide.
 //!
-//! Every parameter is in units of its prior's standard deviation, so that the priors are all alike.
+//! Every parameter is in units of its prior's standard deviation, so all priors have unit variance. The constants from
+//! `SCALE` to `AMOUNTS` are indices into the parameter vector.
 
 use std::ops::Range;
 
@@ -14,72 +15,75 @@ use super::peak;
 use super::response::{Detector, INTERVALS};
 use super::templates::Templates;
 
-/// Multiplier of the background, less 1.
+/// The background multiplier minus 1.
 pub(super) const SCALE: usize = 0;
-/// How much more the vehicle shadows soft gamma rays than hard ones.
+/// The vehicle's extra suppression of low-energy background relative to high-energy background.
 const TILT: usize = 1;
-/// What is left of the background's drift in gain, and of the differences between panels.
+/// Residual gain drift of the background (`DRIFT`) and residual differences between panels (`BLUR`).
 const DRIFT: usize = 2;
 const BLUR: usize = 3;
-/// Position and width of the sources' peaks.
+/// This and the next three parameters set the position and width of the sources' peaks.
 const GAIN: usize = 4;
 const OFFSET: usize = 5;
 const WIDTH: usize = 6;
 const WIDTH_SLOPE: usize = 7;
-/// Log of a smooth factor on all counts of the sources, at each knot.
+/// Log of a smooth correction factor on all source counts, one parameter per knot.
 const EFFICIENCY: usize = 8;
-/// The same for their continuum alone.
+/// Like `EFFICIENCY`, but applied only to the continuum.
 const SCATTER: usize = EFFICIENCY + KNOTS;
 /// Log of the counts of each source.
 pub(super) const AMOUNTS: usize = SCATTER + KNOTS;
-/// The parameters of a background alone.
+/// The number of parameters in a background-only fit.
 pub(super) const OF_BACKGROUND: usize = GAIN;
-/// Where the knots of each smooth factor begin.
+/// The index of the first knot of each smooth factor.
 pub(super) const SMOOTH: [usize; 2] = [EFFICIENCY, SCATTER];
-/// Knots of a smooth factor.
+/// The number of knots per smooth factor.
 pub(super) const KNOTS: usize = INTERVALS + 1;
 
-/// A vehicle takes 20 to 50 % of the background away (PNNL-14363, and a day's log of a portal), and none may be there.
+/// A vehicle suppresses the background by 20 to 50 % (PNNL-14363, and one day's portal log), but the portal may also be
+/// empty.
 pub(super) const SCALE_DEVIATION: f64 = 0.3;
-/// A background is this much of itself at least; less is a dead detector and not a truck.
+/// The smallest background multiplier. A lower value means a dead detector rather than a truck.
 pub(super) const SCALE_MIN: f64 = 0.2;
-/// Tilt over the whole spectrum, as a share of the shadow.
+/// Prior standard deviation of the tilt across the spectrum, as a fraction of the background suppression.
 const TILT_DEVIATION: f64 = 0.25;
-/// The tilt is that of this much shadow even without one: weather changes a background, too.
+/// Added to the suppression to allow some tilt in an empty portal, since weather also changes the background.
 const SHADOW_LEAST: f64 = 0.03;
-/// Of the gain: a constant, and a share of the relative width of a peak at 662 keV.
+/// Prior standard deviation of the gain: a constant plus a fraction of the relative peak width at 662 keV.
 const GAIN_DEVIATION: (f64, f64) = (0.001, 0.12);
-/// Of the offset: keV, and a share of that width in keV. Scintillators are not linear at low energies.
+/// Prior standard deviation of the offset in keV: a constant plus a fraction of the peak width at 662 keV.
+/// Scintillators are non-linear at low energies.
 const OFFSET_DEVIATION: (f64, f64) = (0.2, 0.04);
-/// Of the log of the width of peaks: with a declared detector, with an assumed one, and of its slope with the log of energy.
+/// Prior standard deviations of the log peak width, for a declared and an assumed detector type, and of its slope
+/// against log energy.
 const WIDTH_DEVIATION: f64 = 0.2;
 const WIDTH_DEVIATION_ASSUMED: f64 = 0.45;
 const WIDTH_SLOPE_DEVIATION: f64 = 0.1;
-/// The least standard deviation of a peak, in bins.
+/// The minimum standard deviation of a peak, in bins.
 const NARROWEST: f64 = 0.15;
 /// Standard deviation of the log of each smooth factor, and the correlation of neighbouring knots.
 const EFFICIENCY_PRIOR: (f64, f64) = (0.25, 0.95);
 const SCATTER_PRIOR: (f64, f64) = (0.45, 0.92);
-/// Log of an amount: anything from a hint to nearly all counts.
+/// Prior standard deviation of a source's log counts. Covers everything from a trace to nearly all counts.
 pub(super) const AMOUNT_DEVIATION: f64 = 2.5;
-/// No bin is expected to be emptier than this.
+/// Lower bound on the expected counts in a bin.
 const LEAST: f64 = 1e-6;
 
-/// How the detector showed a spectrum, as far as that is known before the fit.
+/// The detector properties that are known before the fit.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Calibration {
     /// The detector, with its declared resolution.
     pub(super) detector: Detector,
-    /// Its type is declared, and not inferred.
+    /// Whether the detector type was declared rather than inferred.
     pub(super) declared: bool,
-    /// Energy at which a line shows, over its true energy.
+    /// The ratio of a line's apparent energy to its true energy.
     pub(super) gain: f64,
-    /// Width of a channel, keV.
+    /// Channel width in keV.
     pub(super) channel_kev: f64,
 }
 
 impl Calibration {
-    /// A detector as it is stated, with fine channels.
+    /// Returns the calibration of a declared detector with unit gain and negligible channel width.
     pub(super) fn of(detector: Detector) -> Self {
         Self {
             detector,
@@ -89,32 +93,32 @@ impl Calibration {
         }
     }
 
-    /// The width of a peak in bins, rounded up; about the same at all energies.
+    /// Returns the peak width in bins, rounded up. It is roughly independent of energy.
     pub(super) fn peak_bins(&self, grid: &Grid) -> usize {
         let bins = (self.detector.fwhm_662_kev / grid.width_kev(662.0)).max(self.channel_kev / grid.width_kev(186.0));
         (bins as usize).clamp(1, grid.bins()) + 1
     }
 
-    /// How well the gain is known once it has been tracked: a fraction of a peak's width.
+    /// Returns the standard deviation of the gain after tracking, which is a fraction of the peak width.
     pub(super) fn gain_deviation(&self) -> f64 {
         GAIN_DEVIATION.0 + GAIN_DEVIATION.1 * self.detector.fwhm_662_kev / 662.0
     }
 }
 
-/// The background and the detector that sources are seen with.
+/// Predicts the spectrum of a set of sources for a given background and detector.
 #[derive(Debug, Clone)]
 pub(super) struct Model<'t> {
     pub(super) templates: &'t Templates,
     pub(super) calibration: Calibration,
-    /// Counts of the background in an empty portal.
+    /// Background counts in an empty portal.
     pub(super) background: Vec<f64>,
-    /// Its change with `TILT`, `DRIFT` and `BLUR`.
+    /// Derivatives of the background with respect to `TILT`, `DRIFT` and `BLUR`.
     changes: [Vec<f64>; 3],
-    /// The counts that an amount of 0 stands for.
+    /// The counts of a source whose amount parameter is 0.
     pub(super) usual_counts: f64,
 }
 
-/// A template as a fit needs it.
+/// A template adjusted to the detector's gain and resolution.
 pub(super) struct Source {
     continuum: Vec<f64>,
     lines: Vec<Line>,
@@ -124,7 +128,7 @@ struct Line {
     kev: f64,
     share: f64,
     sigma_kev: f64,
-    /// Log of its energy over that at which the resolution is best known.
+    /// Log of the line's energy relative to 400 keV, where the resolution is best known.
     lever: f64,
 }
 
@@ -135,7 +139,7 @@ pub(super) struct Prediction {
 }
 
 impl Prediction {
-    /// The counts of each source.
+    /// Returns the total counts of each source.
     pub(super) fn of_sources(&self) -> Vec<f64> {
         let columns = self.derivatives.chunks_exact(self.counts.len()).skip(AMOUNTS);
         columns
@@ -163,7 +167,7 @@ impl<'t> Model<'t> {
         }
     }
 
-    /// A template at this gain and resolution.
+    /// Adjusts a template to this model's gain and resolution.
     pub(super) fn source(&self, template: usize) -> Source {
         let (grid, calibration) = (&self.templates.grid, &self.calibration);
         let line = |(kev, share): &(f64, f64)| Line {
@@ -179,7 +183,7 @@ impl<'t> Model<'t> {
         }
     }
 
-    /// The bins outside of which the derivative by a parameter is zero.
+    /// Returns the bins in which the derivative with respect to `parameter` can be non-zero.
     pub(super) fn support(&self, parameter: usize) -> Range<usize> {
         if (EFFICIENCY..AMOUNTS).contains(&parameter) {
             self.templates
@@ -189,17 +193,17 @@ impl<'t> Model<'t> {
         }
     }
 
-    /// The counts that an amount stands for.
+    /// Converts an amount parameter to counts.
     pub(super) fn counts_of(&self, amount: f64) -> f64 {
         self.usual_counts * libm::exp(AMOUNT_DEVIATION * amount)
     }
 
-    /// The amount that stands for so many counts.
+    /// Converts counts to an amount parameter.
     pub(super) fn amount_of(&self, counts: f64) -> f64 {
         libm::log(counts.max(0.1) / self.usual_counts) / AMOUNT_DEVIATION
     }
 
-    /// What these sources and parameters expect.
+    /// Computes the expected counts and their derivatives.
     pub(super) fn predict(&self, sources: &[Source], parameters: &[f64]) -> Prediction {
         let bins = self.background.len();
         let mut derivatives = vec![0.0; bins * parameters.len()];
@@ -215,7 +219,7 @@ impl<'t> Model<'t> {
         Prediction { counts, derivatives }
     }
 
-    /// A template of so many counts with its peaks at the position and width of a fit, but without the fit's smooth factors.
+    /// Returns a template scaled to `counts`, with the fitted peak positions and widths but without the smooth factors.
     pub(super) fn uncorrected(&self, template: usize, counts: f64, parameters: &[f64]) -> Vec<f64> {
         let source = self.source(template);
         let mut spectrum = Vec::from_iter(source.continuum.iter().map(|share| share * counts));
@@ -251,7 +255,7 @@ impl<'t> Model<'t> {
         let (of_knots, of_amounts) = rest.split_at_mut(bins * 2 * KNOTS);
         let efficiency = self.smooth(parameters, EFFICIENCY);
         let scatter = self.smooth(parameters, SCATTER);
-        // All counts of the sources, and their continuum.
+        // Total and continuum counts, summed over all sources.
         let (mut all, mut continuum) = (vec![0.0; bins], vec![0.0; bins]);
         for ((source, amount), column) in sources
             .iter()
@@ -290,7 +294,7 @@ impl<'t> Model<'t> {
         }
     }
 
-    /// Adds a source's peaks, and their derivatives by position and width.
+    /// Adds a source's peaks and their derivatives with respect to position and width.
     fn add_peaks(&self, source: &Source, amount: f64, parameters: &[f64], peaks: &mut [f64], derivatives: &mut [f64]) {
         let (grid, calibration, bins) = (&self.templates.grid, &self.calibration, peaks.len());
         let (gain, offset) = (
@@ -309,7 +313,7 @@ impl<'t> Model<'t> {
             let kev = line.kev * (1.0 + gain * parameters[GAIN]) + offset * parameters[OFFSET];
             let log_width = width * parameters[WIDTH] + width_slope * line.lever * parameters[WIDTH_SLOPE];
             let own = line.sigma_kev * libm::exp(log_width.clamp(-2.0, 2.0));
-            // Channels blur a peak, and one much narrower than a bin would leave the fit no slope to follow.
+            // Channel width broadens a peak. A peak much narrower than a bin would also give the fit no gradient.
             let sigma = libm::hypot(
                 own,
                 (0.4 * calibration.channel_kev).max(NARROWEST * grid.width_kev(line.kev)),
@@ -326,7 +330,7 @@ impl<'t> Model<'t> {
         }
     }
 
-    /// The smooth factor whose knots begin at a parameter, by bin.
+    /// Evaluates, for each bin, the smooth factor whose knots start at index `first`.
     fn smooth(&self, parameters: &[f64], first: usize) -> Vec<f64> {
         let mut factor = vec![0.0; self.background.len()];
         for (parameter, (kev, triangle)) in (first..).zip(&self.templates.continua) {
@@ -339,12 +343,13 @@ impl<'t> Model<'t> {
     }
 }
 
-/// The multiplier of the background.
+/// Returns the background multiplier.
 pub(super) fn scale_of(parameters: &[f64]) -> f64 {
     1.0 + SCALE_DEVIATION * parameters[SCALE]
 }
 
-/// Standard deviation of the log of a smooth factor at a knot. Housings and thresholds make it less certain below 100 keV.
+/// Returns the prior standard deviation of the log of a smooth factor at a knot. It is larger below 100 keV, because of
+/// detector housings and thresholds.
 fn knot_deviation(parameter: usize, kev: f64) -> f64 {
     let usual = if parameter < SCATTER {
         EFFICIENCY_PRIOR.0
@@ -354,7 +359,7 @@ fn knot_deviation(parameter: usize, kev: f64) -> f64 {
     usual * (100.0 / kev).max(1.0)
 }
 
-/// Correlation of neighbouring knots of the smooth factor that begins at a parameter.
+/// Returns the correlation between neighbouring knots of the smooth factor that starts at index `first`.
 pub(super) fn knot_correlation(first: usize) -> f64 {
     if first == EFFICIENCY {
         EFFICIENCY_PRIOR.1

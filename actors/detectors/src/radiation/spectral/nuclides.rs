@@ -2,25 +2,25 @@
 
 pub use super::library::LIBRARY;
 
-/// What a nuclide usually is in cargo (the categories of ANSI N42.34 and IEC 62327, with the background added).
+/// The category of a nuclide in cargo, following ANSI N42.34 and IEC 62327, plus background.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NuclideClass {
-    /// Nothing but the surroundings.
+    /// Ambient radiation only.
     Background,
     /// Naturally occurring: potassium, uranium and thorium series in goods.
     Norm,
-    /// Given to patients.
+    /// Used in nuclear medicine.
     Medical,
     /// Gauges, radiography, calibration.
     Industrial,
     /// Uranium, plutonium, neptunium.
     SpecialNuclear,
-    /// Something that no template explains.
+    /// A source that matches no template.
     Unknown,
 }
 
 impl NuclideClass {
-    /// The word in reports and findings.
+    /// Returns the label used in reports and findings.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Background => "background",
@@ -32,44 +32,44 @@ impl NuclideClass {
         }
     }
 
-    /// Whether it explains a gamma alarm: natural and medical nuclides do.
+    /// Returns whether the class is benign: background, natural or medical.
     pub fn is_harmless(self) -> bool {
         matches!(self, Self::Background | Self::Norm | Self::Medical)
     }
 }
 
-/// A nuclide, or a chain named by its head, with its photons.
+/// A nuclide, or a decay chain named after its parent, with its photon emissions.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Nuclide {
     /// Element and mass number, such as `Cs137`.
     pub name: &'static str,
-    /// What it usually is.
+    /// The nuclide's usual category.
     pub class: NuclideClass,
     /// Energy in keV and photons per 100 decays.
     pub lines: &'static [(f64, f64)],
-    /// A beta emitter strong enough that its bremsstrahlung shows.
+    /// Set for beta emitters with detectable bremsstrahlung.
     pub beta: Option<Beta>,
 }
 
-/// Electrons that are stopped near the nuclide and radiate.
+/// Beta emission that produces bremsstrahlung in the surrounding material.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Beta {
-    /// Endpoint of the spectrum, keV.
+    /// Endpoint of the beta spectrum, in keV.
     pub endpoint_kev: f64,
-    /// Atomic number of what stops them.
+    /// Atomic number of the stopping material.
     pub stopper: f64,
 }
 
 impl Nuclide {
-    /// The highest energy that it emits, keV.
+    /// Returns the highest emitted energy, in keV.
     pub fn highest_kev(&self) -> f64 {
         let line = self.lines.iter().map(|(kev, _)| *kev).fold(0.0, f64::max);
         line.max(self.beta.map_or(0.0, |beta| beta.endpoint_kev))
     }
 }
 
-/// The entry of the library that a name starts with: `Tl201wTl202` is `Tl201`, but `Lu177m` is another nuclide than
-/// `Lu177`.
+/// Finds the library entry whose name is a prefix of `name`. `Tl201wTl202` matches `Tl201`, but `Lu177m` does not match
+/// `Lu177`, which is a different nuclide.
 pub fn named(name: &str) -> Option<&'static Nuclide> {
     LIBRARY.iter().find(|nuclide| {
         name.strip_prefix(nuclide.name)

@@ -1,15 +1,15 @@
-//! A Gaussian peak on the grid.
+//! Integrates Gaussian peaks over the bins of the energy grid.
 
 use std::sync::LazyLock;
 
 use super::grid::Grid;
 
-/// A peak ends so many standard deviations from its centre.
+/// Peaks are truncated at this many standard deviations from the centre.
 const REACH: f64 = 4.5;
-/// Points of the table for each standard deviation.
+/// Resolution of the lookup table.
 const STEPS: f64 = 64.0;
 
-/// The normal distribution and its density, from `-REACH` to `REACH`.
+/// The standard normal CDF and PDF, tabulated from `-CUTOFF_SIGMAS` to `CUTOFF_SIGMAS`.
 static NORMAL: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
     let at = |step: usize| {
         let z = step as f64 / STEPS - REACH;
@@ -19,18 +19,18 @@ static NORMAL: LazyLock<Vec<(f64, f64)>> = LazyLock::new(|| {
     (0..=(2.0 * REACH * STEPS) as usize).map(at).collect()
 });
 
-/// What a peak of one count puts into a bin.
+/// The contribution of a unit-area peak to one bin.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Share {
     pub(super) bin: usize,
     pub(super) counts: f64,
-    /// Derivative of the counts by the peak's centre in keV.
+    /// Derivative of the counts with respect to the peak's centre in keV.
     pub(super) by_centre: f64,
-    /// Derivative of the counts by the log of its width.
+    /// Derivative of the counts with respect to the log of the peak's width.
     pub(super) by_width: f64,
 }
 
-/// The bins of a peak with this centre and standard deviation in keV.
+/// Returns each bin's share of a peak with centre `kev` and standard deviation `sigma`, in keV.
 pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = Share> + '_ {
     let table = NORMAL.as_slice();
     let at = move |edge: &f64| {
@@ -55,7 +55,7 @@ pub(super) fn shares(grid: &Grid, kev: f64, sigma: f64) -> impl Iterator<Item = 
     })
 }
 
-/// Adds a peak of so many counts to a spectrum on the grid.
+/// Adds a peak with area `counts` to `spectrum`.
 pub(super) fn add(grid: &Grid, kev: f64, sigma: f64, counts: f64, spectrum: &mut [f64]) {
     for share in shares(grid, kev, sigma) {
         if let Some(bin) = spectrum.get_mut(share.bin) {

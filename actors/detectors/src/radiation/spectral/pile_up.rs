@@ -1,21 +1,23 @@
-//! Pile-up: at very high rates two photons are counted as one of their summed energy (Knoll, Radiation Detection and
-//! Measurement, ch. 17).
+//! Estimates pulse pile-up: at very high rates, two photons are recorded as a single event with their summed energy
+//! (Knoll, Radiation Detection and Measurement, ch. 17).
 
 use std::ops::Range;
 
 use super::grid::Grid;
 
-/// A spectrum with fewer counts than this many backgrounds is not looked at for pile-up.
+/// Pile-up is only modelled if the counts exceed the background by this factor.
 const OUTSHINING: f64 = 200.0;
-/// Bins with less than this share of an even spread of all sums say nothing about their amount.
+/// A bin only constrains the amount of pile-up if its share of the sum spectrum exceeds this fraction of a uniform
+/// share.
 const TELLING: f64 = 0.05;
 
-/// Whether a spectrum has so many times the counts of its background that pile-up may distort it.
+/// Returns whether the counts are so far above the background that pile-up may distort the spectrum.
 pub(super) fn outshines(counts: &[f64], background: &[f64], bins: &Range<usize>) -> bool {
     counts[bins.clone()].iter().sum::<f64>() > OUTSHINING * background[bins.clone()].iter().sum::<f64>()
 }
 
-/// Counts of pile-up by bin: the spectrum convolved with itself, as much of it as every bin has room for.
+/// Estimates pile-up counts per bin: the spectrum's self-convolution, scaled as high as the net counts of the
+/// informative bins allow.
 pub(super) fn estimate(grid: &Grid, counts: &[f64], background: &[f64], bins: &Range<usize>) -> Vec<f64> {
     let mut sums = vec![0.0; counts.len()];
     let gross: f64 = counts[bins.clone()].iter().sum();

@@ -1,21 +1,21 @@
-//! The seconds of a pass: where a source stands out, and whether it is a point or a load.
+//! Analyses the time profile of a pass: finds anomalous windows and distinguishes point sources from distributed loads.
 
 use super::background::SpectralBackground;
 use super::slices::Slice;
 
-/// Seconds in which a point source is beside the detectors.
+/// The time that a point source takes to pass the detectors.
 pub(super) const WINDOW: usize = 4;
-/// Bands of energy, each overlapping half of the next, in which a window is compared with the rest.
+/// Windows are compared in energy bands that each span `1 / BANDS` of the bins and overlap by half.
 const BANDS: usize = 16;
-/// Standard deviations by which a band of a window must stand out.
+/// A window is anomalous if a band has an excess of more than this many standard deviations.
 const STANDS_OUT: f64 = 3.5;
-/// A point source's profile is a Lorentzian: at 80 % of its height it is a quarter as wide as at 20 %. The shortest load, in a
-/// 20-foot box, is more than a third as wide.
+/// Limit on the ratio of a profile's widths at 80 % and 20 % of its height. A point source has a Lorentzian profile
+/// with a ratio of 1/4. The shortest load, in a 20-foot container, has more than 1/3.
 const POINT_WIDTHS: f64 = 0.3;
-/// Standard deviations that a profile must be high for its shape to be judged.
+/// A profile's shape is only evaluated above this height, in standard deviations.
 const SHAPED: f64 = 25.0;
 
-/// The sum of some seconds; none of none.
+/// Sums the slices, or returns `None` if there are none.
 pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Slice> {
     let mut seconds = seconds.into_iter();
     let mut sum = seconds.next()?.clone();
@@ -23,8 +23,9 @@ pub(super) fn sum<'s>(seconds: impl IntoIterator<Item = &'s Slice>) -> Option<Sl
     Some(sum)
 }
 
-/// Windows that may show more than the whole pass: the one that differs most from the background, and the one that differs
-/// most from any mix of background and whole pass. A source that stays gives none, so it is judged once, on all counts.
+/// Returns up to two windows worth fitting separately: the window that differs most from the background, and the window
+/// that differs most from any mix of the background and the whole pass. A constant source yields no windows, so it is
+/// fitted once, with all counts.
 pub(super) fn windows(seconds: &[Slice], whole: &Slice, background: &SpectralBackground) -> Vec<Slice> {
     if seconds.len() < 2 * WINDOW {
         return Vec::new();
@@ -39,7 +40,7 @@ pub(super) fn windows(seconds: &[Slice], whole: &Slice, background: &SpectralBac
         let usual: Vec<f64> = mixed
             .map(|(background, whole)| background + share_of_whole * (whole - background))
             .collect();
-        // Shadow lowers a background, and nothing raises it.
+        // A vehicle can suppress the background, but never raise it.
         let scale = counts.iter().sum::<f64>() / usual.iter().sum::<f64>().max(1.0);
         let scale = if share_of_whole > 0.0 { scale } else { scale.min(share) };
         let deviations = counts
@@ -68,7 +69,7 @@ pub(super) fn windows(seconds: &[Slice], whole: &Slice, background: &SpectralBac
         .collect()
 }
 
-/// Counts in overlapping bands.
+/// Sums counts into overlapping bands.
 fn bands(counts: &[f64]) -> Vec<f64> {
     let halves: Vec<f64> = counts
         .chunks(counts.len().div_ceil(2 * BANDS).max(1))
@@ -77,10 +78,10 @@ fn bands(counts: &[f64]) -> Vec<f64> {
     halves.windows(2).map(|halves| halves.iter().sum()).collect()
 }
 
-/// Whether the count rate peaks as sharply as only a point source makes it, alone or on top of a load.
+/// Returns whether the count rate peaks sharply enough to indicate a point source, alone or within a radioactive load.
 pub(super) fn shows_point(seconds: &[Slice], background: &SpectralBackground) -> bool {
     let net: Vec<f64> = seconds.iter().map(|second| second.cps() - background.cps()).collect();
-    // The median of three takes out a burst in one sample.
+    // A median-of-three filter removes single-sample bursts.
     let median = |three: &[f64]| three[0].max(three[1]).min(three[0].min(three[1]).max(three[2]));
     let net: Vec<f64> = net.windows(3).map(median).collect();
     let height = net.iter().copied().fold(0.0, f64::max);

@@ -1,7 +1,7 @@
-//! How the channels of one calibration fall onto the grid: worked out once, used for every spectrum with it.
+//! Maps detector channels onto the energy grid. The mapping is computed once per calibration and reused.
 //!
-//! Most channels lie wholly within one bin, and their whole counts are added as integers. Only channels that an edge of the
-//! grid cuts have their counts spread, evenly between their own edges.
+//! Most channels lie within one bin, and their counts are summed as integers. The counts of a channel that straddles a
+//! bin edge are split in proportion to the overlap.
 
 use std::ops::Range;
 
@@ -9,20 +9,20 @@ use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::grid::{Binned, ENERGY_MAX_KEV, ENERGY_MIN_KEV, Grid};
 
-/// A channel that does not lie wholly within one bin.
+/// The overlap between a bin and a channel that extends beyond it.
 #[derive(Debug, Clone, PartialEq)]
 struct Cut {
     channel: usize,
     bin: usize,
-    /// Share of the channel's counts that the bin gets.
+    /// The fraction of the channel's counts assigned to the bin.
     share: f64,
 }
 
-/// Where the counts of each channel go.
+/// A precomputed mapping from channels to bins.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Rebinning {
     channels: usize,
-    /// For each bin the channels that lie wholly within it.
+    /// For each bin, the channels that lie entirely within it.
     whole: Vec<Range<usize>>,
     cuts: Vec<Cut>,
     first: usize,
@@ -30,10 +30,11 @@ pub struct Rebinning {
 }
 
 impl Rebinning {
-    /// Works out where channels with these edges in keV fall; one edge more than channels.
+    /// Computes the mapping for the given channel edges, in keV. `n` channels have `n + 1` edges.
     ///
     /// # Errors
-    /// A finding that names the field: no channel, edges that are not finite or not ascending, or no common range.
+    /// Fails if there are no channels, the edges are not finite and ascending, or they cover no bin of the grid. The
+    /// finding names the field.
     pub fn new(grid: &Grid, edges_kev: &[f64]) -> Result<Self, Finding> {
         let odd = |detail: String| Finding::new(FindingCode::CalibrationOdd, "calibration", detail);
         let (lowest, highest) = match edges_kev {
@@ -80,7 +81,7 @@ impl Rebinning {
             let upto = edge.min(to);
             let share = (upto - from).max(0.0) / (high - low);
             if share >= 1.0 {
-                // Channels ascend, so that those of one bin follow each other.
+                // Channels are mapped in ascending order, so each bin's channels are contiguous.
                 if let Some(whole) = self.whole.get_mut(bin) {
                     let start = if whole.start < whole.end { whole.start } else { channel };
                     *whole = start..channel + 1;
@@ -96,22 +97,22 @@ impl Rebinning {
         }
     }
 
-    /// First bin that lies wholly within the calibrated range, and one past the last such bin.
+    /// Returns the bins that lie entirely within the calibrated range.
     pub fn covered(&self) -> Range<usize> {
         self.first..self.end
     }
 
-    /// Adds whole counts by channel to counts by bin. Counts of another length than the calibration add nothing.
+    /// Rebins integer channel counts and adds them to `binned`. Does nothing if the number of channels does not match.
     pub fn add(&self, counts: &[u32], binned: &mut [f64]) {
         let sum = |counts: &[u32]| counts.iter().map(|count| u64::from(*count)).sum::<u64>() as f64;
         self.spread(counts, sum, binned);
     }
 
-    /// Brings counts by channel onto the grid.
+    /// Rebins channel counts onto the grid.
     ///
     /// # Errors
-    /// A finding that names the field: another number of counts than of channels, or counts that are negative or not
-    /// finite.
+    /// Fails if the number of channels does not match, or a count is negative or not finite. The finding names the
+    /// field.
     pub fn rebin<C: Copy + Into<f64>>(&self, counts: &[C]) -> Result<Binned, Finding> {
         if counts.len() != self.channels {
             let detail = format!("{} edges for {} channels", self.channels + 1, counts.len());
@@ -157,7 +158,7 @@ mod tests {
     use super::super::grid::channel_edges;
     use super::*;
 
-    /// Counts in each bin by the overlap of every channel with every bin: slow, and made without the plan.
+    /// A slow reference implementation that intersects every channel with every bin.
     fn by_overlap(grid: &Grid, edges_kev: &[f64], counts: &[u32]) -> Vec<f64> {
         let bins = grid.edges_kev().windows(2);
         bins.map(|bin| {

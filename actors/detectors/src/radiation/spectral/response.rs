@@ -1,36 +1,36 @@
-//! What a detector makes of photons: peaks, Compton continuum, escape.
+//! Models a detector's response to photons: photopeak, Compton continuum and escape peaks.
 
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial};
 
 use super::attenuation::{self, ELECTRON_KEV, GERMANIUM, Material, SODIUM_IODIDE};
 use super::grid::Grid;
 
-/// Intervals of the smooth corrections: each spans a factor of 1.4 in energy.
+/// The number of intervals in a smooth correction. Each spans a factor of 1.4 in energy.
 pub(super) const INTERVALS: usize = 12;
 
 /// A kind of gamma detector.
 ///
-/// The model is a slab: what is absorbed follows from thickness and cross-sections, not from measured efficiencies. Only
-/// shapes are needed, because the strength of every template is fitted.
+/// The crystal is modelled as a slab, with absorption computed from its thickness and cross-sections rather than
+/// measured efficiencies. Only spectral shapes matter, because each template's amplitude is fitted.
 #[derive(Debug, Clone, Copy)]
 pub struct Detector {
-    /// Its name, such as `NaI(Tl)`.
+    /// The name of the type, such as `NaI(Tl)`.
     pub name: &'static str,
-    /// Full width at half maximum at 661.66 keV, keV.
+    /// Full width at half maximum (FWHM) at 661.66 keV, in keV.
     pub fwhm_662_kev: f64,
-    /// Part of the width squared that does not grow with energy, keV².
+    /// The energy-independent term of the squared FWHM, in keV².
     pub noise_kev2: f64,
-    /// Bins that resolve it: two or three for each width.
+    /// The number of grid bins, chosen to give two or three per peak width.
     pub bins: usize,
-    /// Into how many intervals the energy range is divided for smooth corrections; each stays wider than a peak.
+    /// The number of energy intervals for smooth corrections. Each is wider than a peak.
     pub continua: usize,
     material: Material,
-    /// Mean path of a photon through it, g/cm².
+    /// Mean photon path length through the crystal, in g/cm².
     depth: f64,
 }
 
 impl Detector {
-    /// A sodium iodide log of 5 cm: 7 % at 662 keV (Knoll, Radiation Detection and Measurement, ch. 10).
+    /// A 5 cm sodium iodide crystal: 7 % resolution at 662 keV (Knoll, Radiation Detection and Measurement, ch. 10).
     pub const NAI: Self = Self {
         name: "NaI(Tl)",
         fwhm_662_kev: 46.3,
@@ -41,8 +41,8 @@ impl Detector {
         depth: 5.08 * 3.67,
     };
 
-    /// A coaxial germanium crystal of 50 %: 1.5 keV at 662 keV (Knoll, ch. 12). The grid is coarser than its peaks;
-    /// 512 bins keep neighbouring lines apart at a portal's counts.
+    /// A coaxial germanium crystal with 50 % relative efficiency: 1.5 keV resolution at 662 keV (Knoll, ch. 12). Its
+    /// peaks are narrower than a bin, but 512 bins separate neighbouring lines at typical portal counts.
     pub const HPGE: Self = Self {
         name: "HPGe",
         fwhm_662_kev: 1.5,
@@ -53,7 +53,7 @@ impl Detector {
         depth: 6.0 * 5.32,
     };
 
-    /// Caesium iodide of 2.5 cm, read by photodiodes: 8 % at 662 keV (Knoll, ch. 8).
+    /// A 2.5 cm caesium iodide crystal with photodiodes: 8 % resolution at 662 keV (Knoll, ch. 8).
     pub const CSI: Self = Self {
         name: "CsI(Tl)",
         fwhm_662_kev: 53.0,
@@ -62,7 +62,7 @@ impl Detector {
         ..Self::NAI
     };
 
-    /// Lanthanum bromide of 3.8 cm: 3 % at 662 keV (Knoll, ch. 8).
+    /// A 3.8 cm lanthanum bromide crystal: 3 % resolution at 662 keV (Knoll, ch. 8).
     pub const LABR3: Self = Self {
         name: "LaBr3",
         fwhm_662_kev: 20.0,
@@ -71,7 +71,8 @@ impl Detector {
         ..Self::NAI
     };
 
-    /// Cadmium zinc telluride of 1.5 cm: 1.5 % at 662 keV, between pixelated and coplanar-grid crystals (Knoll, ch. 13).
+    /// A 1.5 cm cadmium zinc telluride crystal: 1.5 % resolution at 662 keV, between the values for pixelated and
+    /// coplanar-grid crystals (Knoll, ch. 13).
     pub const CZT: Self = Self {
         name: "CZT",
         fwhm_662_kev: 10.0,
@@ -81,12 +82,13 @@ impl Detector {
         ..Self::NAI
     };
 
-    /// Every kind that has templates.
+    /// All detector types that have templates.
     pub const ALL: [Self; 5] = [Self::NAI, Self::CSI, Self::LABR3, Self::CZT, Self::HPGE];
 
-    /// The detector that a device or file declares; none if it declares nothing, or plastic, which shows no peaks.
+    /// Returns the detector declared by a device or file. Returns `None` if nothing is declared, or for plastic
+    /// scintillators, which have no photopeaks.
     pub fn declared(description: &DetectorDescription) -> Option<Self> {
-        /// Resolutions outside of this are mistakes, keV at 662 keV.
+        /// A declared FWHM at 662 keV outside this range is treated as an error and ignored.
         const PLAUSIBLE: std::ops::RangeInclusive<f64> = 0.5..=130.0;
         let fwhm = description.fwhm_662_kev.filter(|fwhm| PLAUSIBLE.contains(fwhm));
         let kind = match description.material {
@@ -102,7 +104,7 @@ impl Detector {
         Some(Self { fwhm_662_kev, ..kind })
     }
 
-    /// The kind whose usual resolution is nearest to this full width at half maximum at 662 keV.
+    /// Returns the detector type whose nominal FWHM at 662 keV is closest to the given value.
     pub fn of_resolution(fwhm_662_kev: f64) -> Self {
         match fwhm_662_kev {
             ..4.0 => Self::HPGE,
@@ -112,29 +114,29 @@ impl Detector {
         }
     }
 
-    /// A guess between sodium iodide and germanium from the width of a channel: scintillators seldom have channels of half
-    /// a keV, or germanium wider ones.
+    /// Guesses sodium iodide or germanium from the channel width. Germanium channels are rarely wider than 0.5 keV, and
+    /// scintillator channels are rarely that narrow.
     pub fn of_channel_width(kev: f64) -> Self {
         if kev < 0.75 { Self::HPGE } else { Self::NAI }
     }
 
-    /// Full width at half maximum of a peak, keV: noise and a part that grows like the square root of the energy.
+    /// Returns a peak's FWHM in keV, from a noise term and a term that grows with the square root of the energy.
     pub fn fwhm_kev(&self, kev: f64) -> f64 {
         let growing = (self.fwhm_662_kev * self.fwhm_662_kev - self.noise_kev2).max(0.0);
         libm::sqrt(self.noise_kev2 + growing * kev / 661.66)
     }
 
-    /// Share of photons that interact at all.
+    /// Returns the probability that a photon interacts with the crystal.
     fn interacting(&self, kev: f64) -> f64 {
         1.0 - libm::exp(-self.material.total(kev) * self.depth)
     }
 
-    /// Share of scattered photons that interact again before they leave, half the depth on.
+    /// Returns the probability that a scattered photon interacts again within half the crystal's depth.
     fn again(&self, kev: f64) -> f64 {
         1.0 - libm::exp(-self.material.total(kev) * self.depth * 0.5)
     }
 
-    /// Of the photons that interact, the share that leaves everything: at once, or after scatterings.
+    /// Returns the fraction of interacting photons that deposit their full energy, directly or after scattering.
     fn full(&self, kev: f64, depth: u32) -> f64 {
         let absorbed = 1.0 - self.material.scattering(kev) / self.material.total(kev);
         if depth == 0 {
@@ -144,7 +146,7 @@ impl Detector {
         absorbed + (1.0 - absorbed) * self.again(scattered) * self.full(scattered, depth - 1)
     }
 
-    /// What the detector shows of one photon: its peaks by energy and counts, and the Compton continuum, not yet broadened.
+    /// Returns the response to one photon before broadening: the peaks as `(keV, counts)`, and the Compton continuum.
     pub(super) fn deposit(&self, grid: &Grid, kev: f64) -> (Vec<(f64, f64)>, Vec<f64>) {
         let seen = self.interacting(kev);
         let full = self.full(kev, 6);
@@ -152,7 +154,8 @@ impl Detector {
         let several = (1.0 - full - once).max(0.0);
         let mut peaks = vec![(kev, seen * full)];
         if kev > 2.0 * ELECTRON_KEV + 500.0 {
-            // Pairs: one or both annihilation quanta leave. Pairs are what the total has beyond scattering up there.
+            // Pair production: one or both annihilation photons escape. At these energies, pair production is the total
+            // cross-section minus scattering.
             let pairs = 1.0 - self.material.scattering(kev) / self.material.total(kev);
             let leaves = 1.0 - self.again(ELECTRON_KEV);
             peaks.push((kev - ELECTRON_KEV, seen * pairs * leaves * (1.0 - leaves)));
@@ -171,7 +174,7 @@ impl Detector {
                 let middle = 0.5 * (low + to);
                 *bin += seen * once * attenuation::klein_nishina(kev, middle) / total * (to - low);
             }
-            // Several scatterings fill what is between the middle of the continuum and the peak.
+            // Multiple scattering fills the range from the middle of the continuum to the photopeak.
             let from = low.max(0.5 * edge);
             let to = high.min(kev);
             if from < to {
@@ -181,13 +184,14 @@ impl Detector {
         (peaks, continuum)
     }
 
-    /// Standard deviation of a peak, keV.
+    /// Returns a peak's standard deviation, in keV.
     pub(super) fn sigma_kev(&self, kev: f64) -> f64 {
         self.fwhm_kev(kev) / 2.354_82
     }
 }
 
-/// Mean energy that a scattering gives to the electron, keV, to a few percent: half the edge, less for hard photons.
+/// Approximates the mean energy transferred to a Compton electron, in keV, to within a few percent: half the Compton
+/// edge, with a correction for high energies.
 fn mean_transfer(kev: f64) -> f64 {
     let a = kev / ELECTRON_KEV;
     kev * a / (1.0 + 2.0 * a) * (1.0 + 0.15 * a / (1.0 + a))

@@ -1,4 +1,4 @@
-//! Which templates are worth a fit: score tests of all of them against what a fit leaves over.
+//! Shortlists templates for a full fit by running a score test of each against the residuals of the current fit.
 
 use super::fit::{Fit, Observation};
 use super::grid::cumulative;
@@ -7,42 +7,42 @@ use super::nuclides::Nuclide;
 use super::templates::Peaks;
 use crate::linear_algebra::weighted_dot;
 
-/// How far above 1 the scale of the background may be while templates are screened.
+/// Prior standard deviation of a background scale near 1 during screening. Limits how far the scale can rise.
 const RISE_DEVIATION: f64 = 0.03;
-/// Steps of a fit without nuisance parameters.
+/// The number of iterations in a fit without nuisance parameters.
 const RIGID_STEPS: usize = 3;
 
-/// A template that may explain what a fit leaves over.
+/// A template that may explain the residuals.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Candidate {
     pub(super) template: usize,
-    /// Counts to start its fit from.
+    /// Initial counts for the full fit.
     pub(super) counts: f64,
-    /// About the log-likelihood that it would win with its whole shape.
+    /// Approximate log-likelihood improvement from the whole template.
     pub(super) by_shape: f64,
-    /// The same with its peaks alone, whatever the continuum under them.
+    /// Approximate log-likelihood improvement from the peaks alone, ignoring the continuum.
     pub(super) by_peaks: f64,
 }
 
-/// What a fit leaves over, with the inverse variance of each bin.
+/// The residuals of a fit, weighted by the inverse variance of each bin.
 pub(super) struct Residuals<'o> {
     observation: &'o Observation<'o>,
     scale: f64,
     counts: Vec<f64>,
-    /// The same less their local mean.
+    /// The residual counts minus their local mean.
     peaks: Vec<f64>,
     weights: Vec<f64>,
 }
 
 impl<'o> Residuals<'o> {
     pub(super) fn of(observation: &'o Observation<'o>, fit: &Fit) -> Self {
-        // A background that has risen to cover a source is taken back.
+        // Undo any increase of the background scale, which may have absorbed a source.
         let scale = fit.scale.min(1.0);
         let model = fit.expected.iter().zip(&observation.model.background);
         let expected = model.map(|(expected, background)| (expected - (fit.scale - scale) * background).max(1e-3));
         let residual = |((counts, worth), expected): ((&f64, &f64), f64)| {
             let off = counts - expected;
-            // Weights that follow the noise would bias a sparse spectrum, so only an excess beyond it adds variance.
+            // Noise-dependent weights would bias a sparse spectrum, so only an excess beyond the noise adds variance.
             let beyond_noise = (off - 2.0 * libm::sqrt(expected) - 1.0).max(0.0);
             (off, worth / (expected + beyond_noise / 3.0))
         };
@@ -57,7 +57,7 @@ impl<'o> Residuals<'o> {
         }
     }
 
-    /// Every template of the allowed nuclides.
+    /// Scores every template of the allowed nuclides.
     pub(super) fn candidates(&self, allowed: impl Fn(&Nuclide) -> bool) -> Vec<Candidate> {
         let (templates, gain) = (self.observation.templates(), self.observation.model.calibration.gain);
         let [counts, peaks, weights, background] = [
@@ -67,7 +67,7 @@ impl<'o> Residuals<'o> {
             &self.observation.model.background,
         ]
         .map(|values| self.at_true_energies(values, gain));
-        // The scale of the background gives way to a template as far as its prior lets it.
+        // The background scale can trade off against a template, within the limits of its prior.
         let deviation = if self.scale < 1.0 - RISE_DEVIATION {
             SCALE_DEVIATION
         } else {
@@ -97,8 +97,8 @@ impl<'o> Residuals<'o> {
             .collect()
     }
 
-    /// Scores the shapes of candidates by a Poisson fit of amount and background alone. The score test is a parabola, which
-    /// says little about a source that outshines the background.
+    /// Recomputes the shape scores with a Poisson fit of only the source counts and background scale. The score test is
+    /// a quadratic approximation, which is poor for sources much stronger than the background.
     pub(super) fn rescore(&self, candidates: &mut [Candidate]) {
         let observation = self.observation;
         let gain = observation.model.calibration.gain;
@@ -119,13 +119,13 @@ impl<'o> Residuals<'o> {
         }
     }
 
-    /// Whether any bin stands two standard deviations above its neighbours.
+    /// Returns whether any bin is more than two standard deviations above its local mean.
     pub(super) fn has_peaks(&self) -> bool {
         let mut bins = self.peaks.iter().zip(&self.weights);
         bins.any(|(peak, weight)| peak * libm::sqrt(*weight) > 2.0)
     }
 
-    /// About the log-likelihood that the peaks of the best template would win at a gain.
+    /// Returns the highest peak score of any template at `gain`, as an approximate log-likelihood improvement.
     pub(super) fn peaks_at(&self, gain: f64) -> f64 {
         let [peaks, weights] = [&self.peaks, &self.weights].map(|values| self.at_true_energies(values, gain));
         let templates = self.observation.templates().peaks().iter();
@@ -134,7 +134,7 @@ impl<'o> Residuals<'o> {
             .fold(0.0, f64::max)
     }
 
-    /// Values by bin, each taken from where that bin's energy shows at a gain.
+    /// Corrects `values` for `gain` by interpolating at each bin's apparent energy.
     fn at_true_energies(&self, values: &[f64], gain: f64) -> Vec<f64> {
         let grid = &self.observation.templates().grid;
         let at = |kev: f64| {
@@ -147,7 +147,7 @@ impl<'o> Residuals<'o> {
     }
 }
 
-/// Fits one template and the background, and nothing else, by iteratively reweighted least squares.
+/// Fits one template plus the background by iteratively reweighted least squares, without nuisance parameters.
 struct RigidFit<'r> {
     counts: &'r [f64],
     worth: &'r [f64],
@@ -167,7 +167,7 @@ impl<'r> RigidFit<'r> {
         }
     }
 
-    /// Sets residuals and weights for these amounts; the variance of a bin follows from its expected and its real counts.
+    /// Updates the residuals and weights. `variance` maps a bin's expected and observed counts to its variance.
     fn weigh(&mut self, shape: &[f64], scale: f64, amount: f64, variance: impl Fn(f64, f64) -> f64) {
         let bins = self.counts.iter().zip(self.worth).zip(self.background).zip(shape);
         for ((((counts, worth), background), shape), (residual, weight)) in
@@ -179,13 +179,13 @@ impl<'r> RigidFit<'r> {
         }
     }
 
-    /// Half the deviance at these amounts, to third order.
+    /// Returns half the deviance, approximated to third order.
     fn misfit(&mut self, shape: &[f64], scale: f64, amount: f64) -> f64 {
         self.weigh(shape, scale, amount, |expected, counts| (2.0 * expected + counts) / 3.0);
         0.5 * weighted_dot(&self.weights, &self.residuals, &self.residuals)
     }
 
-    /// The misfit and the counts of a shape.
+    /// Fits `shape` and returns the misfit and the fitted source counts.
     fn fit(&mut self, shape: &[f64], mut scale: f64, mut amount: f64) -> (f64, f64) {
         for _ in 0..RIGID_STEPS {
             self.weigh(shape, scale, amount, |expected, _| expected);
@@ -203,7 +203,7 @@ impl<'r> RigidFit<'r> {
     }
 }
 
-/// The best candidate of each nuclide by a score, best first.
+/// Returns the highest-scoring candidate of each nuclide, best first.
 pub(super) fn best_by(
     observation: &Observation<'_>,
     candidates: &[Candidate],
@@ -222,7 +222,7 @@ pub(super) fn best_by(
     best
 }
 
-/// Values less their mean over a few widths of a peak.
+/// Subtracts a moving average that spans a few peak widths.
 fn high_pass(observation: &Observation<'_>, values: &[f64]) -> Vec<f64> {
     let (before, bins) = (cumulative(values), &observation.bins);
     let reach = 2 * observation.peak_bins();
@@ -249,7 +249,7 @@ fn peak_score(peaks: &Peaks, residuals: &[f64], weights: &[f64]) -> (f64, f64) {
     score(slope, bend)
 }
 
-/// What an amount that cannot be negative wins by the parabola of its derivatives, and that amount.
+/// Maximises a quadratic log-likelihood over non-negative amounts. Returns the improvement and the amount.
 fn score(slope: f64, bend: f64) -> (f64, f64) {
     if slope > 0.0 && bend > 0.0 {
         (0.5 * slope * slope / bend, slope / bend)

@@ -1,37 +1,37 @@
-//! The search for the nuclides that explain a spectrum: one after the other, each as long as it pays for itself.
+//! Greedy search for the nuclides in a spectrum. Adds one at a time while the penalised log-likelihood improves.
 
 use super::fit::{Fit, Observation};
 use super::nuclides::{Nuclide, NuclideClass};
 use super::screening::{Candidate, Residuals, best_by};
 
-/// How many nuclides are fitted as the first of an explanation, by each of the two scores of the screening.
+/// The number of candidates fitted for the first nuclide, for each of the two screening scores.
 const TRIED_FIRST: usize = 8;
-/// The same for each further nuclide.
+/// Like `FIRST_CANDIDATES`, for each additional nuclide.
 const TRIED_FURTHER: usize = 3;
-/// A first template that promises less log-likelihood is not fitted.
+/// A candidate for the first nuclide is only fitted above this estimated log-likelihood improvement.
 const PROMISING: f64 = 3.0;
-/// From this log-likelihood on a source is evident, and worth a closer screening.
+/// Above this log-likelihood improvement, a source is clearly present and candidates are rescored more accurately.
 const EVIDENT: f64 = 8.0;
-/// How many templates an explanation may have.
+/// The maximum number of templates in a fit.
 const SOURCES_MAX: usize = 6;
-/// What a second template of a named nuclide must win: sources are seldom shielded evenly.
+/// Log-likelihood penalty for a second template of the same nuclide. Sources are rarely shielded evenly.
 const SECOND_TEMPLATE: f64 = 3.0;
-/// What a natural nuclide must win beside another: they mostly come together.
+/// Reduced penalty for an additional mineral nuclide, since these usually occur together.
 const NATURAL_COMPANION: f64 = 1.5;
-/// The nuclides of rock, clay and all that is made of them.
+/// The nuclides found in rock, clay and products made from them.
 const MINERAL: [&str; 3] = ["K40", "Ra226", "Th232"];
 
 impl Observation<'_> {
-    /// The best explanation that adds one nuclide of an allowed class, by one of its templates.
+    /// Returns the best fit that adds one template of a new nuclide from an allowed class.
     pub fn extended(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Option<Fit> {
         let fits = self.extensions(fit, allowed).into_iter();
         fits.max_by(|a, b| self.net(a, 0.0).total_cmp(&self.net(b, 0.0)))
     }
 
-    /// A fit with one nuclide more, for each of the most promising ones.
+    /// Returns one fit per shortlisted candidate, each adding a nuclide to `fit`.
     pub(super) fn extensions(&self, fit: &Fit, allowed: impl Fn(NuclideClass) -> bool) -> Vec<Fit> {
         let known = self.nuclides(fit);
-        // Beside another source, a nuclide without lines would only stand in for scatter.
+        // Alongside another source, a nuclide without lines would merely fit that source's scatter.
         let allowed = |nuclide: &Nuclide| {
             allowed(nuclide.class) && !known.contains(&nuclide.name) && (known.is_empty() || !nuclide.lines.is_empty())
         };
@@ -40,7 +40,7 @@ impl Observation<'_> {
         if known.is_empty() && candidates.iter().any(|one| one.by_shape > EVIDENT) {
             residuals.rescore(&mut candidates);
         }
-        // The nuisance parameters of a source have taken up part of any other, so that its score understates it.
+        // The nuisance parameters have already absorbed part of any further source, so its score is an underestimate.
         let (tried, promising) = if known.is_empty() {
             (TRIED_FIRST, PROMISING)
         } else {
@@ -68,7 +68,7 @@ impl Observation<'_> {
         self.refit(fit, sources)
     }
 
-    /// Potassium, radium and thorium together, as goods of mineral origin show them.
+    /// Fits potassium, radium and thorium together, as found in mineral goods.
     pub(super) fn mineral(&self, background: &Fit) -> Fit {
         let candidates = Residuals::of(self, background).candidates(|nuclide| MINERAL.contains(&nuclide.name));
         let best = best_by(self, &candidates, |one| one.by_shape);
@@ -79,7 +79,7 @@ impl Observation<'_> {
         self.fit(background.scale.min(1.0), sources.collect())
     }
 
-    /// Frees the geometry of the nuclide that was added last: the best of its forms and shieldings takes its place.
+    /// Tries every form and shielding of the most recently added nuclide, and returns the best fit.
     pub fn relaxed(&self, fit: &Fit) -> Fit {
         let mut best = fit.clone();
         let Some(((own, counts), others)) = fit.sources.split_last() else {
@@ -100,7 +100,7 @@ impl Observation<'_> {
         best
     }
 
-    /// Adds a second template of a nuclide that is named already, if that pays.
+    /// Adds a second template of an already fitted nuclide if that improves the penalised log-likelihood.
     pub(super) fn mixed(&self, fit: Fit) -> Fit {
         if fit.sources.len() >= SOURCES_MAX {
             return fit;
@@ -117,12 +117,13 @@ impl Observation<'_> {
             .unwrap_or(fit)
     }
 
-    /// Adds nuclides of allowed classes as long as each wins more than `price`, then takes out those that no longer do.
+    /// Adds nuclides from allowed classes while each improves the log-likelihood by more than `penalty`, then prunes
+    /// any that have become redundant.
     pub fn explain(&self, start: &Fit, price: f64, allowed: impl Fn(NuclideClass) -> bool) -> Fit {
         self.explain_from(start, self.extended(start, &allowed), price, allowed)
     }
 
-    /// The same, if the best explanation with one nuclide more is known already.
+    /// Like `explain`, but takes the precomputed best extension of `start` as `first`.
     pub fn explain_from(
         &self,
         start: &Fit,
@@ -132,7 +133,7 @@ impl Observation<'_> {
     ) -> Fit {
         let mut best = start.clone();
         let mut next = first;
-        // Another shielding may still win what is missing.
+        // Apply only half the penalty at first, since a different shielding may make up the difference.
         while let Some(found) = next.filter(|found| self.net(found, 0.5 * price) > self.net(&best, 0.5 * price)) {
             let found = self.relaxed(&found);
             if found.sources.len() > SOURCES_MAX || self.net(&found, price) <= self.net(&best, price) {
@@ -144,7 +145,8 @@ impl Observation<'_> {
         self.pruned(best, price)
     }
 
-    /// Takes out nuclides that win less than `price`, the least first, until one is left.
+    /// Removes nuclides that improve the log-likelihood by less than `penalty`, weakest first. Never removes the last
+    /// nuclide.
     pub fn pruned(&self, mut fit: Fit, price: f64) -> Fit {
         while self.nuclides(&fit).len() > 1 {
             let without = self.nuclides(&fit).into_iter().map(|name| self.without(&fit, name));
@@ -166,7 +168,7 @@ impl Observation<'_> {
         self.refit(fit, sources)
     }
 
-    /// The log-likelihood of a fit, less the rarity of its templates and `price` for each nuclide after the first.
+    /// Returns the log-likelihood minus each template's rarity and `penalty` for each nuclide after the first.
     pub(super) fn net(&self, fit: &Fit, price: f64) -> f64 {
         let mineral = |nuclide: &Nuclide| MINERAL.contains(&nuclide.name);
         let mut paid: Vec<&Nuclide> = Vec::new();

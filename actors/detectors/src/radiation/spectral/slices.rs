@@ -1,4 +1,4 @@
-//! Samples to slices of a second on the grid.
+//! Accumulates samples into one-second spectra (slices) on the energy grid.
 
 use std::collections::BTreeSet;
 
@@ -10,28 +10,28 @@ use super::grid::{Grid, channel_edges};
 use super::rebinning::Rebinning;
 use super::response::Detector;
 
-/// More calibrations than this are not remembered; a portal has one for each detector.
+/// Capacity of the calibration cache. A portal has one calibration per detector.
 const CALIBRATIONS_MAX: usize = 64;
-/// The most kinds of findings about spectra that are kept.
+/// The maximum number of distinct findings stored for unusable spectra.
 const FINDINGS_MAX: usize = 16;
 
 /// Counts of all detectors over an interval.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Slice {
-    /// Counts by bin.
+    /// Counts per bin.
     pub counts: Vec<f64>,
-    /// Live time, summed over the detectors, seconds.
+    /// Live time summed over the detectors, in seconds.
     pub live_s: f64,
-    /// Length of the interval, microseconds.
+    /// Length of the interval, in microseconds.
     pub real_us: u64,
     /// First bin that every spectrum covers.
     pub first: usize,
-    /// One past the last such bin.
+    /// Exclusive end of the bins that every spectrum covers.
     pub end: usize,
 }
 
 impl Slice {
-    /// Nothing yet, on a grid of so many bins.
+    /// Creates an empty slice with `bins` bins.
     pub fn empty(bins: usize) -> Self {
         Self {
             counts: vec![0.0; bins],
@@ -53,12 +53,12 @@ impl Slice {
         self.end = self.end.min(other.end);
     }
 
-    /// How well its rate is known from counting, as a share of it.
+    /// Returns the relative standard deviation of the count rate due to counting statistics.
     pub fn relative_deviation(&self) -> f64 {
         1.0 / libm::sqrt(self.counts.iter().sum::<f64>().max(1.0))
     }
 
-    /// Counts by second of live time.
+    /// Returns the counts per second of live time.
     pub fn cps(&self) -> f64 {
         if self.live_s > 0.0 {
             self.counts.iter().sum::<f64>() / self.live_s
@@ -68,7 +68,7 @@ impl Slice {
     }
 }
 
-/// Where the channels of a calibration fall.
+/// An energy calibration with its cached rebinning.
 #[derive(Debug, Clone)]
 struct Calibration {
     calibration_kev: Vec<f64>,
@@ -76,7 +76,7 @@ struct Calibration {
     rebinning: Rebinning,
 }
 
-/// Brings spectra onto the grid, remembers calibrations and what could not be used.
+/// Rebins spectra onto the grid, caches calibrations and records findings for unusable spectra.
 #[derive(Debug, Clone)]
 pub(super) struct Reader {
     grid: Grid,
@@ -84,13 +84,13 @@ pub(super) struct Reader {
     pub(super) findings: Vec<Finding>,
     /// Detectors that have sent a spectrum.
     spectrometers: BTreeSet<String>,
-    /// Time in which they counted and none sent a spectrum that could be used, microseconds.
+    /// Time during which `spectrometers` reported counts but no usable spectrum, in microseconds.
     blind_us: u64,
     counted: bool,
     pub(super) used: u64,
     pub(super) refused: u64,
     pub(super) live_share_min: f64,
-    /// Width of the widest channels that were used, keV.
+    /// The largest channel width of any accepted calibration, in keV.
     pub(super) channel_kev: f64,
 }
 
@@ -110,7 +110,7 @@ impl Reader {
         }
     }
 
-    /// Adds the spectra of a sample to a slice. A spectrum that cannot be used becomes a finding and adds nothing.
+    /// Adds a sample's spectra to `slice`. Unusable spectra are skipped and recorded as findings.
     pub(super) fn read(&mut self, sample: &RadiationSample, slice: &mut Slice) {
         slice.real_us = slice.real_us.saturating_add(sample.real_time_us);
         let used_before = self.used;
@@ -156,9 +156,9 @@ impl Reader {
         }
     }
 
-    /// Why a source could have passed unseen although spectra came.
+    /// Returns the reason, if any, why a source could have been missed even though spectra arrived.
     pub(super) fn blindness(&self) -> Option<String> {
-        /// A source is before the portal for about this long.
+        /// Roughly the time that a source spends in front of the detectors.
         const BLIND_MAX_US: u64 = 1_000_000;
         match self.blind_us {
             _ if self.used > 0 && !self.counted => Some("every gamma spectrum is empty".to_owned()),
@@ -181,7 +181,7 @@ impl Reader {
         }
     }
 
-    /// Where this calibration is remembered.
+    /// Returns the calibration's index in the cache, inserting it if necessary.
     fn calibration(&mut self, calibration_kev: &[f64], channels: usize) -> Result<usize, Finding> {
         let known = self
             .calibrations
@@ -205,20 +205,21 @@ impl Reader {
     }
 }
 
-/// Width of the channel that holds 186 keV, among the soft lines where it blurs most; of the last one if none does.
+/// Returns the width of the channel containing 186 keV, or of the last channel if the range ends earlier. Channel width
+/// blurs such low-energy lines the most.
 fn channel_width(edges_kev: &[f64]) -> f64 {
     let channels = edges_kev.iter().zip(edges_kev.iter().skip(1));
     let last = channels.take_while(|(low, _)| **low <= 186.0).last();
     last.map_or(0.0, |(low, high)| high - low)
 }
 
-/// The detector that the first usable spectrum of a sample comes from: as declared, else guessed from the width of its
-/// channels.
+/// Returns the detector type of a sample's first usable spectrum. If it is not declared, it is inferred from the
+/// channel width.
 pub fn detector_of(sample: &RadiationSample) -> Option<Detector> {
     first_detector(sample).map(|(detector, _)| detector)
 }
 
-/// The same, and whether it is declared.
+/// Like `detector_of`, but also returns whether the type was declared.
 pub(super) fn first_detector(sample: &RadiationSample) -> Option<(Detector, bool)> {
     sample.detectors.iter().find_map(|detector| {
         let spectrum = detector

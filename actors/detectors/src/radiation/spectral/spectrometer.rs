@@ -1,4 +1,4 @@
-//! The gamma detectors of a portal: their kind, their calibration, and what a spectrum of theirs shows.
+//! Determines the type and calibration of a portal's gamma detectors, and fits their spectra.
 
 use portcullis_domain::reading::RadiationSample;
 
@@ -10,13 +10,13 @@ use super::response::Detector;
 use super::slices::{self, Reader, Slice, SpectralBackground};
 use super::{background, explain, templates_of};
 
-/// How much more evidence natural nuclides need against a background that was counted for less time than the spectrum: what
-/// such a background lacks by chance looks like them.
+/// Natural nuclides need this many times more evidence if the background has less live time than the spectrum, because
+/// random deficits in a short background resemble them.
 const BRIEF_BACKGROUND_ODDS: usize = 100;
 /// Relative uncertainty of a continuum that was estimated from the spectrum itself.
 const CONTINUUM_DEVIATION: f64 = 0.1;
 
-/// The gamma detectors of a portal, as their first spectrum and the background show them.
+/// A portal's gamma detectors, characterised from their first spectrum and the background.
 #[derive(Debug, Clone)]
 pub(super) struct Spectrometer {
     pub(super) detector: Detector,
@@ -50,7 +50,7 @@ impl Spectrometer {
         }
     }
 
-    /// Explains a slice against a background.
+    /// Fits a slice against a background. `trials` is the number of slices that it was selected from.
     pub(super) fn explain(
         &self,
         slice: &Slice,
@@ -87,7 +87,7 @@ impl Spectrometer {
         })
     }
 
-    /// Explains a slice by its peaks alone; none unless they show a source that is not natural.
+    /// Fits only the peaks of a slice. Returns `None` unless they indicate a non-natural source.
     pub(super) fn explain_peaks(&self, slice: &Slice) -> Option<Tracked> {
         let (templates, calibration) = (templates_of(&self.detector), self.calibration());
         let continuum = background::continuum(slice, calibration.peak_bins(&templates.grid));

@@ -1,4 +1,4 @@
-//! Expected counts by energy bin for each nuclide behind each shielding.
+//! Computes the expected spectrum (template) of each nuclide behind each shielding.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -12,41 +12,42 @@ use super::peak;
 use super::response::{Detector, INTERVALS};
 use super::transport::{Transport, applied};
 
-/// A shielding that lets less than this share of a source's photons through has no template for it.
+/// No template is built if the shielding transmits less than this fraction of the photons.
 const VISIBLE: f64 = 1e-9;
-/// Natural log of how much less often a nuclide is met that is not among the common ones.
+/// Prior penalty for nuclides that are not in `COMMON`, as a natural log of the frequency ratio.
 const UNCOMMON: f64 = 3.0;
-/// Share of its photons that a source in cargo easily shows; one that shows less is stronger than usual.
+/// A typical transmission for a source in cargo. A lower value implies an unusually strong source.
 const USUAL_TRANSMISSION: f64 = 0.03;
-/// Sources get rarer with this power of their strength.
+/// The prior probability of a source falls with this power of its strength.
 const STRENGTH_EXPONENT: f64 = 0.5;
-/// Peaks of a template that follow gain and resolution in a fit; fainter ones are part of its continuum.
+/// The maximum number of peaks per template that track the fitted gain and resolution. Fainter peaks are treated as
+/// continuum.
 const LINES_MAX: usize = 24;
-/// A peak with less than this share of a template's counts is faint.
+/// Peaks below this fraction of a template's counts are treated as continuum.
 const FAINT: f64 = 1e-5;
-/// K X-rays of lead, keV, with their photons for each photon that leaves a lead shield.
+/// K X-rays of lead: energy in keV, and yield per photon that leaves a lead shield.
 const LEAD_X_RAYS: [(f64, f64); 3] = [(72.8, 0.008), (74.97, 0.014), (85.4, 0.006)];
-/// Share of the usual scatter that a source has with nothing near it.
+/// The fraction of normal environmental scatter that remains for a source in the open.
 const OPEN_SCATTER: f64 = 0.15;
 
-/// What stands between a source and the detectors.
+/// The material between a source and the detectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Shielding {
     /// Air.
     None,
     /// 10 g/cm² of water: a body, or light goods.
     Light,
-    /// 20 g/cm² of iron: 2.5 cm of steel, or that much of a load.
+    /// 20 g/cm² of iron: 2.5 cm of steel, or the equivalent in cargo.
     Steel,
     /// 60 g/cm² of iron: a source in its container, or deep in a load.
     Heavy,
-    /// Air, with hardly any scatter from the surroundings: little but peaks.
+    /// Air with minimal scatter from the surroundings, so the spectrum is mostly peaks.
     Peaks,
     /// 3 g/cm² of iron: a container's wall.
     Wall,
     /// 8 g/cm² of iron: a centimetre of steel.
     Plate,
-    /// 8 g/cm² of lead: the pot of a medical dose.
+    /// 8 g/cm² of lead: the lead pot around a medical dose.
     Lead,
     /// 25 g/cm² of lead: a source holder.
     Holder,
@@ -55,12 +56,12 @@ pub enum Shielding {
 }
 
 impl Shielding {
-    /// Those without lead or thin steel; the templates have these and [`Shielding::FURTHER`].
+    /// The basic shieldings. Despite its name, this omits [`Shielding::FURTHER`]. Templates are built for both sets.
     pub const ALL: [Self; 5] = [Self::None, Self::Light, Self::Steel, Self::Heavy, Self::Peaks];
-    /// Thin steel and lead.
+    /// The thin steel and lead shieldings.
     pub const FURTHER: [Self; 5] = [Self::Wall, Self::Plate, Self::Lead, Self::Holder, Self::Cask];
 
-    /// The word in reports.
+    /// Returns the label used in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::None => "none",
@@ -96,9 +97,9 @@ impl Shielding {
 pub struct Template {
     /// The nuclide.
     pub nuclide: &'static Nuclide,
-    /// What it is behind.
+    /// The shielding around the source.
     pub shielding: Shielding,
-    /// Share of the counts in each bin; they add up to 1.
+    /// The fraction of counts in each bin. Sums to 1.
     pub shape: Vec<f64>,
 }
 
@@ -107,7 +108,7 @@ pub struct Template {
 pub(super) struct Peaks {
     /// Energy in keV and share of the template's counts.
     pub(super) lines: Vec<(f64, f64)>,
-    /// The same by bin, where there are any.
+    /// The lines spread over the grid, as sparse `(bin, share)` pairs.
     pub(super) bins: Vec<(usize, f64)>,
 }
 
@@ -118,15 +119,15 @@ pub struct Templates {
     pub detector: Detector,
     /// The grid.
     pub grid: Grid,
-    /// Nuclide by nuclide, in the order of the library.
+    /// The templates, grouped by nuclide in library order.
     pub templates: Vec<Template>,
-    /// Triangles of height 1, wider than a peak, with the energy of their tip in keV. Smooth corrections of efficiency and
-    /// scatter are made of them.
+    /// Basis functions for the smooth efficiency and scatter corrections: unit-height triangles, wider than a peak,
+    /// each with the energy of its apex in keV.
     pub continua: Vec<(f64, Vec<f64>)>,
-    /// The bins outside of which a shape is zero, numbered like [`Templates::shape`].
+    /// The non-zero bin range of each shape, indexed like [`Templates::shape`].
     supports: Vec<Range<usize>>,
     peaks: Vec<Peaks>,
-    /// Natural log of how much less often than a common, bare source each template is met.
+    /// The prior penalty of each template. See `rarity`.
     rarities: Vec<f64>,
 }
 
@@ -135,12 +136,12 @@ struct Flux {
     nuclide: &'static Nuclide,
     shielding: Shielding,
     photons: Emission,
-    /// Share of the emitted photons that come through.
+    /// The fraction of emitted photons that pass through the shielding.
     transmitted: f64,
 }
 
 impl Flux {
-    /// The less comes through, the stronger the source must be, and strong sources are rare.
+    /// Returns the prior penalty. Lower transmission implies a stronger source, and strong sources are rare.
     fn rarity(&self) -> f64 {
         let uncommon = if COMMON.contains(&self.nuclide.name) {
             0.0
@@ -201,7 +202,7 @@ static FLUXES: LazyLock<(Grid, Vec<Flux>)> = LazyLock::new(|| {
 });
 
 impl Templates {
-    /// Makes them; about a tenth of a second.
+    /// Computes all templates for a detector. Takes about 0.1 s.
     pub fn new(detector: Detector) -> Self {
         let grid = Grid::new(detector.bins);
         let (groups, fluxes) = &*FLUXES;
@@ -233,12 +234,12 @@ impl Templates {
         }
     }
 
-    /// The bins outside of which a shape is zero.
+    /// Returns the non-zero bin range of a shape.
     pub fn support(&self, index: usize) -> Range<usize> {
         self.supports.get(index).cloned().unwrap_or(0..0)
     }
 
-    /// The shape of a template, or of a triangle, which are numbered after the templates.
+    /// Returns the shape of a template. Indices past the last template refer to the triangles in `continua`.
     pub fn shape(&self, index: usize) -> &[f64] {
         let continuum = || self.continua.get(index.checked_sub(self.templates.len())?);
         match self.templates.get(index) {
@@ -258,13 +259,14 @@ impl Templates {
         self.templates.get(template).map(|template| template.nuclide)
     }
 
-    /// The templates of a nuclide.
+    /// Returns the indices of a nuclide's templates.
     pub(super) fn of_nuclide(&self, name: &str) -> impl Iterator<Item = usize> {
         let templates = self.templates.iter().enumerate();
         templates.filter_map(move |(index, template)| (template.nuclide.name == name).then_some(index))
     }
 
-    /// Natural log of how much less often than a common, bare source a template is met.
+    /// Returns a template's prior penalty: the natural log of how many times rarer it is than a common, unshielded
+    /// source.
     pub(super) fn rarity(&self, template: usize) -> f64 {
         self.rarities.get(template).copied().unwrap_or(0.0)
     }
@@ -274,7 +276,7 @@ impl Templates {
         &self.peaks
     }
 
-    /// A template without its peaks.
+    /// Returns a template's shape with its peaks subtracted.
     pub(super) fn continuum(&self, template: usize) -> Vec<f64> {
         let mut continuum = self.shape(template).to_vec();
         for (bin, share) in self.peaks.get(template).map_or(&[][..], |peaks| &peaks.bins) {
@@ -284,16 +286,16 @@ impl Templates {
     }
 }
 
-/// What a detector shows of photons.
+/// A detector's response to photons in each energy group.
 struct Response<'d> {
     detector: &'d Detector,
     grid: &'d Grid,
     groups: &'d Grid,
-    /// By group: the spectrum of photons that are spread over it.
+    /// For each group, the spectrum of photons spread across that group.
     of_group: Vec<Vec<f64>>,
-    /// By group: the Compton continuum alone.
+    /// For each group, the Compton continuum alone.
     compton: Vec<Vec<f64>>,
-    /// By group: each peak as its distance below the photon's energy in keV, with its counts.
+    /// For each group, the peaks as `(keV below the photon energy, counts)`.
     peaks: Vec<Vec<(f64, f64)>>,
 }
 
@@ -326,7 +328,7 @@ impl<'d> Response<'d> {
         response
     }
 
-    /// The shape of the spectrum, whose bins add up to 1, and its peaks; none if nothing is seen.
+    /// Returns the detected spectrum, normalised to sum to 1, and its peaks. Returns `None` if nothing is detected.
     fn to(&self, photons: &Emission) -> Option<(Vec<f64>, Peaks)> {
         let mut shape = applied(&self.of_group, &photons.continuum);
         let mut lines = Vec::new();
@@ -352,7 +354,7 @@ impl<'d> Response<'d> {
             .iter_mut()
             .chain(lines.iter_mut().map(|(_, counts)| counts))
             .for_each(|counts| *counts /= sum);
-        // A hard line stands on less background than a soft one.
+        // Rank by energy times share, because high-energy lines have less background under them.
         lines.retain(|(_, share)| *share > FAINT);
         lines.sort_by(|a, b| (b.0 * b.1).total_cmp(&(a.0 * a.1)));
         lines.truncate(LINES_MAX);
@@ -373,7 +375,7 @@ impl<'d> Response<'d> {
     }
 }
 
-/// Triangles evenly spaced in the log of the energy, each as wide as two spacings; in every bin they add up to 1.
+/// Builds triangles evenly spaced in log energy, each two spacings wide. They sum to 1 in every bin.
 fn triangles(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
     let spacing = libm::log(ENERGY_MAX_KEV / ENERGY_MIN_KEV) / INTERVALS as f64;
     let triangle = |number: usize| {
@@ -384,7 +386,7 @@ fn triangles(grid: &Grid) -> Vec<(f64, Vec<f64>)> {
     (0..=INTERVALS).map(triangle).collect()
 }
 
-/// The bins outside of which a shape is zero.
+/// Returns the non-zero bin range of `shape`.
 fn support(shape: &[f64]) -> Range<usize> {
     let first = shape.iter().position(|share| *share > 0.0).unwrap_or(0);
     let end = shape.iter().rposition(|share| *share > 0.0).map_or(0, |last| last + 1);

@@ -1,4 +1,5 @@
-//! The spectral interpreter against spectra made from lines by other means, and against a recorded pass.
+//! Tests the spectral interpreter on synthetic spectra, generated independently of the templates, and on a recorded
+//! pass.
 
 use portcullis_domain::evidence::{STEPS_MAX, Step};
 use portcullis_domain::finding::FindingCode;
@@ -16,8 +17,8 @@ const CHANNELS: usize = 1_024;
 const KEV: f64 = 3.0;
 const BACKGROUND_CPS: f64 = 1_700.0;
 
-/// Expected counts by channel: a peak of Gaussian shape for each line and a flat continuum up to its Compton edge. This
-/// is cruder than the templates and made without them.
+/// Returns the expected counts per channel: a Gaussian peak for each line, plus a flat continuum up to its Compton
+/// edge. This model is cruder than the templates and independent of them.
 pub(in crate::radiation) fn source(lines: &[(f64, f64)], counts: f64) -> Vec<f64> {
     let sum: f64 = lines.iter().map(|(_, share)| share).sum();
     let mut spectrum = vec![0.0; CHANNELS];
@@ -38,7 +39,7 @@ pub(in crate::radiation) fn source(lines: &[(f64, f64)], counts: f64) -> Vec<f64
     spectrum
 }
 
-/// A background: falling, with the three natural lines that stand out in any.
+/// Returns an exponentially falling background with the three most prominent natural lines.
 pub(in crate::radiation) fn surroundings(counts: f64) -> Vec<f64> {
     let falling: Vec<f64> = (0..CHANNELS)
         .map(|channel| (-(channel as f64) * KEV / 280.0).exp())
@@ -96,7 +97,7 @@ fn background() -> SpectralBackground {
     SpectralBackground::measured(&Detector::NAI, &empty).unwrap()
 }
 
-/// A pass of ten seconds in which the vehicle takes a tenth of the background away and a source adds counts a second.
+/// Simulates a ten-second pass with 10 % background suppression. `added` is the source spectrum in counts per second.
 fn pass(seed: u64, added: &[f64], manifest: Option<&Manifest>, neutrons: u64) -> (SpectralInterpreter, Vec<Progress>) {
     let mut noise = Noise(seed);
     let shadowed = surroundings(0.9 * BACKGROUND_CPS);
@@ -211,7 +212,7 @@ fn goods_that_explain_potassium_lower_the_weight_and_others_are_a_finding() {
     assert!(codes(&shirts).contains(&FindingCode::NaturalUnexplained));
 }
 
-/// A pass of forty seconds at a third less background, with what each second adds.
+/// Simulates a 40-second pass with 35 % background suppression. `added` returns two source spectra for each second.
 fn moving(seed: u64, manifest: Option<&Manifest>, added: impl Fn(f64) -> [Vec<f64>; 2]) -> SpectralInterpreter {
     let mut noise = Noise(seed);
     let shadowed = surroundings(0.65 * BACKGROUND_CPS);
@@ -403,7 +404,7 @@ fn the_recorded_pass_gives_occupancy_a_background_and_evidence_after_each_second
         "{occupancy:?}"
     );
     let found = interpreter.explanation().unwrap();
-    // The lines at 1173 and 1332 keV stand out of the recorded spectra.
+    // The Co-60 lines at 1173 and 1332 keV are prominent in the recorded spectra.
     assert!(
         found.names("Co60") && found.class == NuclideClass::Industrial,
         "{found:?}"

@@ -1,31 +1,31 @@
-//! Photons on their way from a source through its shielding and off the surroundings, in groups of energy.
+//! Multigroup photon transport: attenuation and scattering in the shielding, and backscatter from the surroundings.
 
 use super::attenuation::{self, Material};
 use super::emission::Emission;
 use super::grid::Grid;
 
-/// Groups of energy.
+/// The number of energy groups.
 const GROUPS: usize = 128;
-/// Directions into which a photon may scatter.
+/// The number of discrete scattering angles.
 const ANGLES: u32 = 96;
-/// Slices in which a shielding is crossed.
+/// The number of integration steps through a shielding layer.
 const SLICES: u32 = 24;
-/// Share of the photons that turn back in a shielding and leave it all the same, as it surrounds the source.
+/// The fraction of backscattered photons that still escape, because the shielding surrounds the source.
 const RETURNING: f64 = 0.6;
-/// Photons that the surroundings throw back, per photon that reaches the detector: about the albedo of concrete for
-/// photons of some hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
+/// Photons reflected by the surroundings per photon that reaches the detector. Roughly the albedo of concrete at a few
+/// hundred keV (Chilton, Shultis, Faw, Principles of Radiation Shielding, 1984).
 const ALBEDO: f64 = 0.17;
-/// Weights of the forward and the backward half of that first scattering.
+/// Forward and backward weights for the first scattering in the surroundings.
 const GLANCING: (f64, f64) = (0.3, 2.0);
-/// Share of those that scatter once more, each time.
+/// The fraction of reflected photons that scatter again at each bounce.
 const AGAIN: f64 = 0.75;
-/// Scatterings in the surroundings that are followed.
+/// The number of scatterings simulated in the surroundings.
 const BOUNCES: usize = 14;
 
-/// By group, the photons that one photon becomes in each group up to its own.
+/// A lower-triangular transfer matrix: `kernel[from][to]` is the yield in group `to` per photon in group `from`.
 type Kernel = Vec<Vec<f64>>;
 
-/// How photons scatter from group to group.
+/// The group-to-group scattering kernels.
 pub(super) struct Transport {
     pub(super) groups: Grid,
     in_shielding: Kernel,
@@ -34,7 +34,7 @@ pub(super) struct Transport {
     in_surroundings: Kernel,
 }
 
-/// A layer of shielding, with the scattered photons that come out of it for each that goes in.
+/// A shielding layer, with its scattered output per incident photon.
 pub(super) struct Layer {
     material: Material,
     depth: f64,
@@ -52,7 +52,8 @@ impl Transport {
         }
     }
 
-    /// A layer of so many g/cm². Straight ahead: scattered photons keep to the normal of the layer.
+    /// Computes a layer of `depth` g/cm² in the straight-ahead approximation: scattered photons continue along the
+    /// layer's normal.
     pub(super) fn layer(&self, material: Material, depth: f64) -> Layer {
         let slice = depth / f64::from(SLICES);
         let of_group = |kev: f64| {
@@ -75,7 +76,7 @@ impl Transport {
                 direct *= passing[group];
                 let gained = applied(&self.in_shielding, &hits);
                 for ((photons, gained), passing) in scattered.iter_mut().zip(gained).zip(&passing) {
-                    // What scatters does so in the middle of the slice.
+                    // Assume that scattering happens in the middle of the slice.
                     *photons = *photons * passing + gained * libm::sqrt(*passing);
                 }
             }
@@ -88,7 +89,7 @@ impl Transport {
         }
     }
 
-    /// What comes out of a layer. Lines stay exact as long as they have not scattered.
+    /// Returns the photons that leave `layer`. Unscattered lines retain their exact energies.
     pub(super) fn through(&self, emission: &Emission, layer: &Layer) -> Emission {
         let passing = |kev: f64| libm::exp(-layer.material.total(kev) * layer.depth);
         let scattered = applied(&layer.scattered, &self.grouped(emission));
@@ -105,7 +106,7 @@ impl Transport {
         }
     }
 
-    /// What ground, walls and vehicle add, by group.
+    /// Returns the photons reflected by the ground, walls and vehicle, per group.
     pub(super) fn reflected(&self, emission: &Emission) -> Vec<f64> {
         let mut photons = applied(&self.off_surroundings, &self.grouped(emission));
         let (mut reflected, mut share) = (vec![0.0; GROUPS], ALBEDO);
@@ -119,7 +120,7 @@ impl Transport {
         reflected
     }
 
-    /// All photons by group.
+    /// Sums the lines and the continuum into energy groups.
     pub(super) fn grouped(&self, emission: &Emission) -> Vec<f64> {
         let mut grouped = emission.continuum.clone();
         for (kev, photons) in &emission.lines {
@@ -131,7 +132,7 @@ impl Transport {
     }
 }
 
-/// Where one Compton scattering leads (Klein-Nishina), with weights for photons that go on and that turn back.
+/// Builds the kernel of a single Compton scattering (Klein-Nishina), with separate forward and backward weights.
 fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
     let from = |(group, kev): (usize, f64)| {
         let (mut to, mut total) = (vec![0.0; group + 1], 0.0);
@@ -140,7 +141,7 @@ fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
             let left = attenuation::scattered_kev(kev, cosine) / kev;
             let chance = left * left * (left + 1.0 / left - 1.0 + cosine * cosine);
             total += chance;
-            // An angle stands for a range of them, and so for a range of energies.
+            // Each discrete angle represents an interval of angles, and thus of energies.
             let ends = [1.0, -1.0].map(|side| attenuation::scattered_kev(kev, cosine - side / f64::from(ANGLES)));
             let [low, high] = ends.map(|kev| groups.position(kev));
             let weight = chance * if cosine > 0.0 { forward } else { back };
@@ -153,7 +154,7 @@ fn kernel(groups: &Grid, forward: f64, back: f64) -> Kernel {
     groups.middles_kev().enumerate().map(from).collect()
 }
 
-/// What a kernel makes of photons by group.
+/// Applies `kernel` to the photons in each group.
 pub(super) fn applied(kernel: &[Vec<f64>], photons: &[f64]) -> Vec<f64> {
     let rows = kernel.iter().zip(photons);
     let mut result = vec![0.0; rows.clone().map(|(row, _)| row.len()).max().unwrap_or(0)];

@@ -1,41 +1,43 @@
-//! Compact objects that are denser than the goods on all their sides, and than the usual goods at their height.
+//! Finds compact objects that are denser than both their surroundings and the median goods at their height.
 //!
-//! The other searches take what repeats for goods, so several alike objects explain each other away. This one uses only medians and an
-//! object's own surroundings, which other objects hardly change.
+//! The other searches treat repeated patterns as goods, so several identical objects mask each other. This search uses
+//! only medians and each object's immediate surroundings, which other objects barely affect.
 
 use super::field::{Field, Region, Window, quantile};
 use super::scene::Scene;
 
-/// Half the length of a tier, and half the height of a stack, millimetres. An object is smaller than either.
+/// Half the length of a cargo tier and half the height of a stack. Objects must be smaller than a tier or stack.
 const HALF_GOODS_MM: (f64, f64) = (720.0, 390.0);
-/// The least width and height of an object, millimetres, and the least that it adds, g/cm².
+/// An object's minimum width and height, followed by its minimum contrast in g/cm².
 const SIZE_MIN_MM: (f64, f64) = (90.0, 90.0);
 const CONTRAST_MIN: f32 = 6.0;
-/// Corner posts reach this far from the ends, and pallets from the floor, millimetres.
+/// The extent of the corner posts from the ends, and of pallets from the floor.
 const FITTINGS_MM: (f64, f64) = (90.0, 240.0);
-/// What is more times as high as wide is the wall of a tyre or a drum.
+/// A region with a greater height-to-width ratio is the wall of a tyre or drum.
 const SLENDER: f32 = 2.5;
-/// What has less than this share of its own thickness around it stands free, as a package does.
+/// A region is a free-standing package if the surrounding mass is below this fraction of its contrast.
 const FREE: f32 = 0.25;
-/// So many peaks are outlined, at these shares of their height in turn: the higher ones part objects that touch.
+/// Up to this many peaks are outlined, trying each fraction of the peak height in `LEVELS` in turn. Higher levels
+/// separate touching objects.
 const PEAKS_MAX: usize = 32;
 const LEVELS: [f32; 3] = [0.5, 0.75, 0.87];
-/// Cells from an outline to the ring that it is compared with, and to the end of the goods that give its clutter.
+/// Distances from an outline to the comparison ring, and to the edge of the area used to estimate clutter.
 const RING: usize = 3;
 const AROUND: usize = 8;
-/// An object is denser than this share of its ring. The rest may lie on another object.
+/// An object must be denser than this quantile of its ring. The rest of the ring may overlap another object.
 const RING_SHARE: f32 = 0.8;
-/// Clutter is at least this, g/cm². Texture is the difference of cells that are so many apart.
+/// The clutter floor, in g/cm². Clutter also includes texture: the difference between cells `TEXTURE_STEP` columns
+/// apart.
 const CLUTTER_MIN: f32 = 2.0;
 const TEXTURE_STEP: usize = 4;
-/// A lower score is no object.
+/// Regions with a lower score are discarded.
 const SCORE_MIN: f32 = 1.4;
 
 /// An object among goods.
 #[derive(Debug, Clone)]
 pub(in crate::radiography) struct Blob {
     pub(crate) window: Window,
-    /// Areal mass that it adds, and that of the goods around it, g/cm².
+    /// The object's areal mass in excess of the surrounding goods (`background`). Both are in g/cm².
     pub(crate) contrast: f32,
     pub(crate) around: f32,
     pub(crate) kg: f64,
@@ -45,21 +47,22 @@ pub(in crate::radiography) struct Blob {
 
 struct Search<'a> {
     scene: &'a Scene,
-    /// Smoothed.
+    /// The smoothed areal mass.
     mass: Field,
     /// The median of the goods in each row.
     usual: Vec<f32>,
-    /// Lighter cells are air. None in an empty container, where air is what objects are compared with.
+    /// Lighter cells count as air. `None` for an empty container, where objects are compared with air.
     goods_min: Option<f32>,
-    /// Of the whole load, g/cm².
+    /// The clutter of the whole load, in g/cm².
     clutter: f32,
 }
 
-/// The highest score first.
+/// Returns the blobs in the scene, sorted by descending score.
 pub(in crate::radiography) fn find(scene: &Scene, empty: bool) -> Vec<Blob> {
     let (search, half) = (Search::of(scene, empty), scene.cells(HALF_GOODS_MM));
     let mass = &search.mass;
-    // The top-hat transform outlines an object whatever the thickness of its stack, but takes a cluster of objects for a stack.
+    // The top-hat transform outlines an object regardless of its stack's thickness, but mistakes a cluster of objects
+    // for a stack.
     let (tiers, stacks) = (mass.opened_along(half.0), mass.transposed().opened_along(half.1));
     let top_hat = mass.with(|column, row| mass.at(column, row) - tiers.at(column, row).max(stacks.at(row, column)));
     let with_gaps = smoothed(&scene.with_gaps);
@@ -96,7 +99,7 @@ impl<'a> Search<'a> {
         let cells = sampled().flat_map(|column| (0..mass.rows).step_by(2).map(move |row| (column, row)));
         let mut goods = Vec::from_iter(cells.map(|(column, row)| (column, row, mass.at(column, row))));
         goods.retain(|cell| Some(cell.2) > goods_min);
-        // The soft upper edge of any load is smooth.
+        // Exclude the thin upper edge, which is smooth in any load.
         let typical = median(goods.iter().map(|cell| cell.2));
         goods.retain(|cell| empty || cell.2 > 0.3 * typical);
         let spread = median(goods.iter().map(|&(_, row, own)| (own - usual[row]).abs()));
@@ -114,7 +117,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// None if a region of a plane is a fitting, a package or too faint.
+    /// Measures a region as a blob. Returns `None` if it is a fitting, a package or too faint.
     fn measure(&self, plane: &Field, Region { cells, bounds }: &Region) -> Option<Blob> {
         let Self { scene, mass, usual, .. } = self;
         let (Window { columns, rows }, least, fittings) = (bounds, scene.cells(SIZE_MIN_MM), scene.cells(FITTINGS_MM));
@@ -161,7 +164,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The highest local maxima above the lowest rows, no two of them close together.
+/// Returns the highest local maxima after non-maximum suppression, ignoring the bottom `floor_rows` rows.
 fn peaks(plane: &Field, lowest: usize) -> Vec<(usize, usize)> {
     let height = |(column, row): (usize, usize)| plane.at(column, row);
     let mut all = Vec::new();
@@ -194,7 +197,8 @@ fn peaks(plane: &Field, lowest: usize) -> Vec<(usize, usize)> {
     kept
 }
 
-/// The cells around a peak that reach a share of it; none if they go on beyond `reach` or up to a higher peak.
+/// Flood-fills from `peak` over cells of at least `level` times its height. Returns `None` if the region reaches
+/// `radius` or a higher peak.
 fn outline(plane: &Field, peak: (usize, usize), level: f32, reach: usize) -> Option<Region> {
     let top = plane.at(peak.0, peak.1);
     let mut bounds = Window::at(peak, (1, 1));
@@ -223,7 +227,7 @@ fn outline(plane: &Field, peak: (usize, usize), level: f32, reach: usize) -> Opt
     Some(Region { cells, bounds })
 }
 
-/// The mean of each cell and its eight neighbours.
+/// Applies a 3×3 box filter.
 fn smoothed(field: &Field) -> Field {
     let mut values = Vec::with_capacity(field.values.len());
     for column in 0..field.columns {

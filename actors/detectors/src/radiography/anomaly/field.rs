@@ -1,8 +1,8 @@
-//! A rectangle of cells and the image operations that the search needs.
+//! A two-dimensional array of cells, with the image operations used by the anomaly search.
 
 use std::ops::Range;
 
-/// Values column after column, each from top to bottom. It has at least one cell.
+/// A non-empty array of values in column-major order. Row 0 is at the top.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Field {
     pub(crate) columns: usize,
@@ -25,7 +25,7 @@ impl Window {
         }
     }
 
-    /// Columns and rows of its cells.
+    /// Iterates over the `(column, row)` of each cell.
     #[inline]
     pub(crate) fn cells(&self) -> impl Iterator<Item = (usize, usize)> + use<> {
         let rows = self.rows.clone();
@@ -33,7 +33,7 @@ impl Window {
         columns.flat_map(move |column| rows.clone().map(move |row| (column, row)))
     }
 
-    /// Larger by so many cells on each side, as far as the field reaches.
+    /// Returns the window expanded by `margin` cells on each side and clipped to the field.
     pub(crate) fn grown(&self, by: usize, within: &Field) -> Self {
         let grow = |range: &Range<usize>, end: usize| range.start.saturating_sub(by)..(range.end + by).min(end);
         Self {
@@ -47,7 +47,7 @@ impl Window {
         meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
     }
 
-    /// Its central cell.
+    /// Returns the central cell as a 1×1 window.
     pub(crate) fn middle(&self) -> Self {
         Self::at(
             (
@@ -58,7 +58,7 @@ impl Window {
         )
     }
 
-    /// The smallest window that holds both.
+    /// Returns the bounding box of both windows.
     pub(crate) fn joined(&self, other: &Self) -> Self {
         let join = |a: &Range<usize>, b: &Range<usize>| a.start.min(b.start)..a.end.max(b.end);
         Self {
@@ -68,7 +68,7 @@ impl Window {
     }
 }
 
-/// Cells that touch by their sides.
+/// A 4-connected set of cells.
 pub(in crate::radiography) struct Region {
     pub(crate) cells: Vec<(usize, usize)>,
     pub(crate) bounds: Window,
@@ -83,7 +83,7 @@ impl Field {
         Self { columns, rows, values }
     }
 
-    /// A field of the same size.
+    /// Builds a field of the same size from `value(column, row)`.
     pub(crate) fn with(&self, value: impl Fn(usize, usize) -> f32) -> Self {
         Self::from_fn(self.columns, self.rows, value)
     }
@@ -106,13 +106,13 @@ impl Field {
         &self.values[column * self.rows..][..self.rows]
     }
 
-    /// The least value of some columns in a row.
+    /// Returns the minimum of `row` over `columns`.
     #[inline]
     pub(crate) fn least(&self, columns: Range<usize>, row: usize) -> f32 {
         columns.map(|column| self.at(column, row)).fold(f32::MAX, f32::min)
     }
 
-    /// Replaces what is not a number by the cell above, below, to the left or to the right: dead rows and missing columns.
+    /// Replaces NaN cells (dead rows and missing columns) with the nearest valid cell above, else below, left or right.
     pub(crate) fn filled(mut self) -> Self {
         for column in self.values.chunks_mut(self.rows) {
             let mut last = column.iter().copied().find(|value| !value.is_nan()).unwrap_or(f32::NAN);
@@ -136,19 +136,19 @@ impl Field {
         self
     }
 
-    /// Morphological closing along the rows: fills every valley that is at most twice `half` cells wide.
+    /// Morphological closing along the rows: fills valleys up to `2 * radius` cells wide.
     pub(crate) fn closed_along(&self, half: usize) -> Self {
         self.along(half, f32::max).along(half, f32::min)
     }
 
-    /// Morphological opening along the rows: removes every peak that is at most twice `half` cells wide.
+    /// Morphological opening along the rows: removes peaks up to `2 * radius` cells wide.
     pub(crate) fn opened_along(&self, half: usize) -> Self {
         self.along(half, f32::min).along(half, f32::max)
     }
 
     fn along(&self, half: usize, pick: impl Fn(f32, f32) -> f32) -> Self {
         let (mut picked, mut reach) = (self.clone(), 0);
-        // Each pass joins three stretches that are known, which about triples their reach.
+        // Each pass combines three spans from the previous pass, which roughly triples the covered radius.
         while reach < half {
             let (known, step) = (picked.clone(), (2 * reach + 1).min(half - reach));
             for (column, own) in picked.values.chunks_mut(self.rows).enumerate() {
@@ -163,8 +163,8 @@ impl Field {
         picked
     }
 
-    /// The regions that windows of this size cover when they are placed wherever nearly all their cells pass a test: a
-    /// morphological opening that tolerates noise.
+    /// A noise-tolerant morphological opening. Returns the regions covered by windows of `size` in which nearly all
+    /// cells satisfy `predicate`.
     pub(crate) fn solid_regions(&self, size: (usize, usize), passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
         const NEARLY_ALL: f32 = 0.92;
         let sums = Sums::of(&self.with(|column, row| f32::from(u8::from(passes(column, row)))));
@@ -189,7 +189,7 @@ impl Field {
     }
 }
 
-/// The connected regions of the cells of a window that pass a test.
+/// Returns the connected components of the cells in `within` that satisfy `predicate`.
 pub(in crate::radiography) fn regions(within: &Window, passes: impl Fn(usize, usize) -> bool) -> Vec<Region> {
     let mut open: Vec<bool> = within.cells().map(|(column, row)| passes(column, row)).collect();
     let mut take = |(column, row): (usize, usize)| {
@@ -249,13 +249,13 @@ impl Sums {
         (self.columns, self.rows)
     }
 
-    /// The sums over all columns before this one, from the top down to each row; the first is 0.
+    /// Returns, for each row boundary, the sum of the cells above it and left of `column`. The first entry is 0.
     #[inline(always)]
     pub(crate) fn before(&self, column: usize) -> &[f64] {
         &self.sums[column * (self.rows + 1)..][..=self.rows]
     }
 
-    /// Mean of the part of a window that is in the field; not a number if no part is.
+    /// Returns the mean of `window` clipped to the field, or NaN if that is empty.
     #[inline]
     pub(crate) fn mean(&self, window: &Window) -> f32 {
         let (left, right) = (window.columns.start, window.columns.end.min(self.columns));
@@ -268,7 +268,7 @@ impl Sums {
         sum as f32 / ((right - left) * (bottom - top)) as f32
     }
 
-    /// The part of these rows that is in the field.
+    /// Returns the running sums for `rows`, clipped to the field.
     pub(crate) fn band(&self, rows: &Range<usize>) -> Band {
         let (top, bottom) = (rows.start.min(self.rows), rows.end.min(self.rows));
         let columns = self.sums.chunks(self.rows + 1);
@@ -280,11 +280,11 @@ impl Sums {
     }
 }
 
-/// Running sums along some rows: quicker than [`Sums`] for many windows at one height.
+/// Running sums along a range of rows. Faster than [`IntegralImage`] for many windows at the same height.
 pub(in crate::radiography) struct Band(Vec<f32>);
 
 impl Band {
-    /// Mean of the part of these columns that is in the field; not a number if no part is.
+    /// Returns the mean of `columns` clipped to the field, or NaN if that is empty.
     #[inline(always)]
     pub(crate) fn mean(&self, columns: &Range<usize>) -> f32 {
         let last = self.0.len() - 1;
@@ -293,7 +293,7 @@ impl Band {
     }
 }
 
-/// The strips before and after a range, `gap` cells away.
+/// Returns the ranges of `depth` cells on both sides of `range`, at a distance of `gap` cells.
 #[inline(always)]
 pub(in crate::radiography) fn flanks(range: &Range<usize>, gap: usize, depth: usize) -> [Range<usize>; 2] {
     [
@@ -302,7 +302,7 @@ pub(in crate::radiography) fn flanks(range: &Range<usize>, gap: usize, depth: us
     ]
 }
 
-/// The value that this share of the others is below; 0 of none.
+/// Returns the quantile at `fraction`, or 0 if `values` is empty. Reorders `values`.
 pub(in crate::radiography) fn quantile(values: &mut [f32], share: f32) -> f32 {
     if values.is_empty() {
         return 0.0;

@@ -1,40 +1,43 @@
-//! Images in 8 bits: near black one grey level is worth much mass. Levels 1 and 2 are 20 g/cm² apart.
+//! Detects 8-bit images and models their quantisation. Near black, one grey level spans a large mass: levels 1 and 2
+//! are 20 g/cm² apart.
 
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
 
-/// Transmission of one level.
+/// The transmission step between grey levels.
 const STEP: f64 = 1.0 / 255.0;
-/// Mass attenuation of goods in a hardened beam of 6 to 9 MV, cm²/g.
+/// Mass attenuation of goods in a hardened 6 to 9 MV beam, in cm²/g.
 const ATTENUATION: f64 = 0.033;
 /// Grey levels that rounding and JPEG compression make indistinguishable from black.
 const BLACK_LEVELS: f64 = 2.0;
-/// Neighbouring cells that differ by less than these are equal, and differ by noise, g/cm².
+/// Neighbouring cells count as equal below this difference, and as noisy from there up to `MAX_NOISE`. Both are in
+/// g/cm².
 const EQUAL: f64 = 2e-5;
 const NOISE: f64 = 1.0;
-/// Air may be clipped to white in any image, g/cm².
+/// Cells up to this mass in g/cm² are ignored, because air may be clipped to white at any bit depth.
 const AIR_MAX: f32 = 1.0;
-/// Share of neighbouring cells that must be of each kind in a rounded image.
+/// An image counts as quantised if equal and noisy pairs each exceed this fraction of all neighbouring pairs.
 const SHARE_MIN: f64 = 0.015;
 
-/// How finely an image tells transmission.
+/// The grey-level resolution of an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::radiography) enum Greys {
     /// Raw data: noise spans many levels.
     Fine,
-    /// A picture for display, whose grey scale is not known either.
+    /// An 8-bit image exported for display, with an unknown grey-scale mapping.
     Coarse,
 }
 
 impl Greys {
-    /// A strip does not state the depth of its source, but rounding shows: it makes neighbours equal that noise would set apart.
+    /// Infers the depth, which strips do not report. Quantisation shows up as equal neighbours where noise would make
+    /// them differ.
     pub(crate) fn of(grid: &Grid, load: &Load) -> Self {
-        // In a busy load few neighbours are equal.
+        // Check the pixel values first, because a cluttered load has few equal neighbours.
         if grid.raster().fills_8_bits() {
             return Self::Coarse;
         }
         let (mut pairs, mut equal, mut noisy) = (0.0, 0.0, 0.0);
-        // Before the container is straightened, because interpolation hides it.
+        // Use the unrectified image, because interpolation hides quantisation.
         let raster = grid.raster();
         for column in (load.columns.0..load.columns.1).step_by(5) {
             let lit = |row: usize| Some(raster.cell(column, row).filter(|cell| !cell.dark)?.areal[0]);
@@ -55,7 +58,8 @@ impl Greys {
         }
     }
 
-    /// For a site model, which must not take any 8-bit image for one of another scanner.
+    /// Like `detect`, but treats every image with 8-bit values as coarse. A site model would otherwise mistake some of
+    /// them for images from a different scanner.
     pub(crate) fn by_values(grid: &Grid, load: &Load) -> Self {
         if grid.raster().has_8_bits() {
             Self::Coarse
@@ -64,7 +68,7 @@ impl Greys {
         }
     }
 
-    /// Areal mass, compressed towards black so that a grey level never counts for much (a variance-stabilising transform).
+    /// Compresses areal mass near black, to bound the effect of one grey level (a variance-stabilising transform).
     pub(crate) fn visible(self, areal: f64) -> f64 {
         match self {
             Self::Fine => areal,
@@ -72,7 +76,7 @@ impl Greys {
         }
     }
 
-    /// What one grey level is worth at this visible mass, g/cm².
+    /// Returns the size of one grey level at the given stabilised mass, in g/cm².
     pub(crate) fn level_worth(self, visible: f32) -> f32 {
         match self {
             Self::Fine => 0.0,

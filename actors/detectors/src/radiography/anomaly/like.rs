@@ -1,8 +1,9 @@
-//! What each column should look like, judging by the most similar columns elsewhere in the load.
+//! Predicts each column from the most similar columns (its matches) elsewhere in the load.
 //!
-//! Loads repeat along the container, so drums, domed bags, coils, roof rails and soft upper edges all have their like. A hidden
-//! object has none and stays in the residual. Stacks of the same goods differ in height, so from the side columns are compared
-//! a second time, stretched to a common height, and each keeps the prediction that fits it clearly better.
+//! Loads repeat along the container, so drums, domed bags, coils, roof rails and soft upper edges all have matches. A
+//! hidden object has none and remains in the residual. Stacks of the same goods differ in height, so side views are
+//! matched a second time with all columns stretched to a common height. That prediction is used where it fits clearly
+//! better.
 
 use multiversion::multiversion;
 
@@ -11,24 +12,25 @@ use super::scene::Scene;
 use crate::radiography::View;
 use crate::radiography::sorted_window::SortedWindow;
 
-/// A nearer column may show the same object, millimetres.
+/// The minimum distance to a match. A closer column may show the same object.
 const APART_MM: f64 = 600.0;
-/// Each stretch of this length gives at most one like, so that one other object cannot outvote the goods, millimetres.
+/// Each segment of this length supplies at most one match, so that a second hidden object cannot dominate the median.
 const STRETCH_MM: f64 = 360.0;
-/// The fewest and the most likes of a column.
+/// The minimum and maximum number of matches per column.
 const LIKES: (usize, usize) = (2, 5);
-/// A like differs at most this many times as much as the best one, plus [`NOISE`].
+/// A match's distance may be at most this multiple of the best match's, plus [`NOISE`].
 const WORSE_MAX: f32 = 2.0;
-/// g/cm² in each cell.
+/// Noise tolerance per cell, in g/cm².
 const NOISE: f32 = 0.5;
-/// A column with less has no stack whose height could be told, g/cm².
+/// The minimum areal mass for measuring a stack's height, in g/cm².
 const STACK_MIN: f32 = 15.0;
-/// Stretching also explains part of an object on top of the goods, so it must leave less than this share of the misfit.
+/// The stretched prediction must reduce the error to below this fraction, because stretching also absorbs part of an
+/// object on top of the goods.
 const STRETCHED_MISFIT_MAX: f32 = 0.5;
-/// Columns on each side that take part in that choice.
+/// Radius of the median filter that chooses between the two predictions, in columns.
 const VOTERS: usize = 2;
 
-/// The mass that is expected in each cell.
+/// Returns the predicted mass of each cell.
 pub(super) fn expected(scene: &Scene) -> Field {
     let mass = &scene.mass;
     let mut level = from_likes(mass, scene);
@@ -63,7 +65,8 @@ pub(super) fn expected(scene: &Scene) -> Field {
     level
 }
 
-/// For each column the median of its likes; itself in a load that is too short to have any.
+/// Predicts each column as the median of its matches. Columns without a match, as in a very short load, are left
+/// unchanged.
 fn from_likes(mass: &Field, scene: &Scene) -> Field {
     let (apart, _) = scene.cells((APART_MM, 0.0));
     let (stretch, _) = scene.cells((STRETCH_MM, 0.0));
@@ -90,7 +93,7 @@ fn from_likes(mass: &Field, scene: &Scene) -> Field {
     expected
 }
 
-/// For each column and each stretch, the distance of the nearest column there, and that column.
+/// Returns the `(distance, index)` of each column's best match in each segment.
 #[multiversion(targets("x86_64+avx2"))]
 fn nearest(mass: &Field, apart: usize, stretch: usize) -> Vec<(f32, usize)> {
     let stretches = mass.columns.div_ceil(stretch);
@@ -124,7 +127,7 @@ fn sort_cellwise(columns: &mut [Vec<f32>]) {
     }
 }
 
-/// Sum of absolute differences, in lanes that the compiler vectorises.
+/// Returns the sum of absolute differences. Independent accumulators let the compiler vectorise the loop.
 #[inline(always)]
 fn distance(one: &[f32], other: &[f32]) -> f32 {
     const LANES: usize = 8;
@@ -144,7 +147,8 @@ fn distance(one: &[f32], other: &[f32]) -> f32 {
     sum
 }
 
-/// The row at which a column first reaches half the mass of its stack; none without a stack, or without room above and below.
+/// Returns the fractional row where a column first reaches half its stack's mass. Returns `None` if there is no stack,
+/// or the row is at the top or bottom edge.
 fn top(column: &[f32]) -> Option<f32> {
     let full = quantile(&mut column.to_vec(), 0.9);
     let row = column.iter().position(|mass| *mass >= full / 2.0)?;
@@ -154,7 +158,7 @@ fn top(column: &[f32]) -> Option<f32> {
     Some(row as f32 - (column[row] - full / 2.0) / (column[row] - column[row - 1]))
 }
 
-/// A cell of a column whose top is moved from one row to another while the floor stays.
+/// Samples `row` of a column rescaled so that the stack's top moves from row `from` to row `to`, with the floor fixed.
 fn stretched(column: &[f32], from: f32, to: f32, row: usize) -> f32 {
     let (row, floor) = (row as f32, (column.len() - 1) as f32);
     let scale = if row < to { 1.0 } else { (floor - from) / (floor - to) };

@@ -1,4 +1,4 @@
-//! The load as the search sees it: areal mass without the walls, with gaps closed.
+//! Prepares the input of the anomaly search: the load's areal mass, with the walls subtracted and narrow gaps filled.
 
 use portcullis_domain::manifest::Manifest;
 
@@ -10,32 +10,32 @@ use crate::radiography::load::Load;
 use crate::radiography::outline::Bounds;
 use crate::radiography::size_type::SizeType;
 
-/// Gaps between pallets, drums and bales are at most twice this wide, millimetres.
+/// Half the maximum width of a gap between pallets, drums or bales.
 const HALF_GAP_MM: f64 = 60.0;
-/// A reefer unit reaches this far beyond the end frame, millimetres.
+/// The depth of a reefer unit beyond the end frame.
 const UNIT_MM: f64 = 450.0;
 
-/// The cargo space in cells.
+/// The cargo space as a grid of cells.
 pub(in crate::radiography) struct Scene {
-    /// Areal mass of the goods as cellulose, g/cm².
+    /// Cellulose-equivalent areal mass of the goods, in g/cm².
     pub(crate) mass: Field,
-    /// The same before gaps were closed.
+    /// `mass` before gaps were filled.
     pub(crate) with_gaps: Field,
     pub(crate) greys: Greys,
     pub(crate) view: View,
-    /// Below this there are no goods, g/cm².
+    /// The minimum areal mass that counts as goods, in g/cm².
     pub(crate) goods_min: f32,
-    /// For each column, how many lie between it and the nearest end of its container.
+    /// Each column's distance from the nearest end of its container, in columns.
     pub(crate) from_end: Vec<usize>,
-    /// The column of the grid at which it begins.
+    /// The grid column at which the scene starts.
     first: usize,
     cell_mm: (f64, f64),
 }
 
 impl Scene {
-    /// The cargo space; none if it has no cell.
+    /// Extracts the cargo space. Returns `None` if it has no cells.
     pub(crate) fn of(grid: &Grid, load: &Load, view: View, greys: Greys, manifest: &Manifest) -> Option<Self> {
-        // A reefer unit that was not found stands at one of the ends.
+        // If a declared reefer unit was not located, it could be at either end, so trim both.
         let lost = load.machinery.is_none() && SizeType(&manifest.size_type).is_reefer() == Some(true);
         let unit = if lost { (UNIT_MM / grid.cell_mm().0) as usize } else { 0 };
         let columns = (load.columns.0 + unit, load.columns.1.saturating_sub(unit));
@@ -44,7 +44,7 @@ impl Scene {
         Some(scene)
     }
 
-    /// These columns of the grid, as they are.
+    /// Extracts a range of grid columns without filling gaps between goods.
     pub(crate) fn of_columns(
         grid: &Grid,
         load: &Load,
@@ -80,7 +80,7 @@ impl Scene {
         })
     }
 
-    /// A width and a height in cells, at least one each.
+    /// Converts a width and height to cells, with a minimum of 1 each.
     pub(crate) fn cells(&self, (width_mm, height_mm): (f64, f64)) -> (usize, usize) {
         let cells = |mm: f64, cell: f64| ((mm / cell).round() as usize).max(1);
         (cells(width_mm, self.cell_mm.0), cells(height_mm, self.cell_mm.1))
@@ -90,7 +90,7 @@ impl Scene {
         self.cell_mm.0 * self.cell_mm.1 / 100.0
     }
 
-    /// Left, top, width and height, millimetres from the first cell of the grid.
+    /// Returns a window's left, top, width and height in millimetres, relative to the grid's origin.
     pub(crate) fn bounds_mm(&self, window: &Window) -> [f64; 4] {
         [
             (self.first + window.columns.start) as f64 * self.cell_mm.0,
@@ -100,14 +100,14 @@ impl Scene {
         ]
     }
 
-    /// The pixels of the image that a window covers.
+    /// Returns a window's bounding box in image pixels.
     pub(crate) fn pixels(&self, grid: &Grid, window: &Window) -> Bounds {
         let (left, right) = (self.first + window.columns.start, self.first + window.columns.end);
         let [a, b, c, d] = grid.corners([left, window.rows.start, right, window.rows.end].map(|cells| cells as f64));
         [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
     }
 
-    /// Whether the beam failed to get through a cell.
+    /// Returns whether the beam failed to penetrate a cell.
     pub(crate) fn is_dark(&self, grid: &Grid, (column, row): (usize, usize)) -> bool {
         grid.is_dark(self.first + column, row)
     }

@@ -1,7 +1,7 @@
-//! Windows of several sizes slide over the residual; each is scored against the clutter at its own height.
+//! Slides windows of several sizes over the residual, and scores each against the clutter at the same height.
 //!
-//! This is a constant-false-alarm-rate detector with ordered statistics. Even loads show faint objects; among tyres or machine
-//! parts an object must stand out further.
+//! This is an ordered-statistic constant-false-alarm-rate (CFAR) detector. It finds faint objects in uniform loads, and
+//! requires more contrast among tyres or machine parts.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use super::field::{Band, Field, Sums, Window, flanks, quantile};
 use super::scene::Scene;
 use crate::radiography::sorted_blocks::{self, SortedBlock};
 
-/// Widths and heights of the windows, millimetres: from a lead pot through bags and rifles to a person and a pallet.
+/// Window widths and heights, covering objects from a lead pot, bag or rifle up to a person or pallet.
 pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
     (90.0, 90.0),
     (150.0, 150.0),
@@ -21,41 +21,43 @@ pub(in crate::radiography) const SIZES_MM: [(f64, f64); 9] = [
     (420.0, 780.0),
     (780.0, 900.0),
 ];
-/// So many of them are small. There are far more small windows than large ones, so the best of them is higher by chance, and the
-/// score of a large one is raised by this factor.
+/// The number of leading entries in `SIZES_MM` that count as small. Small windows are far more numerous, so their best
+/// score is higher by chance. `LARGE_WINDOW_BOOST` compensates for this.
 const SMALL: usize = 3;
 const LARGE: f32 = 1.2;
-/// Cells between a window and the strips around it, which leave room for soft edges, and the depth of those strips.
+/// The gap between a window and its surrounding strips, which allows for soft edges. The strips are `SURROUND_CELLS`
+/// deep.
 const GUARD: usize = 2;
 const SURROUND: usize = 3;
-/// Clutter is what this share of the other windows at the same height stays below.
+/// Clutter is this quantile of the deviations of the other windows at the same height.
 const CLUTTER_QUANTILE: f32 = 0.8;
-/// Windows count for that if their mass is within these multiples of that of the goods in question.
+/// The clutter estimate uses windows whose mass is between these multiples of the local goods' mass.
 const ALIKE: (f32, f32) = (0.4, 2.0);
-/// Fewer such windows do not tell the clutter, and all others count too.
+/// With fewer windows of similar mass, the clutter estimate falls back to all windows at that height.
 const CLUTTER_WINDOWS_MIN: usize = 10;
-/// Their clutter is then at least this share of their thickness.
+/// In that fallback, clutter is at least this fraction of the local goods' mass.
 const UNREPEATED: f32 = 0.1;
 /// Clutter is at least this many times the local texture.
 const TEXTURE: f32 = 1.4;
-/// Side of a block with one texture, millimetres; the blocks around it count too.
+/// Side length of a texture block. Each block's estimate includes its neighbours.
 const BLOCK_MM: f64 = 450.0;
-/// The least that any window must stand out from, g/cm²: patches and dents in the walls.
+/// Error from patches and dents in the walls, in g/cm². Applies to every window.
 const WALLS: f32 = 0.7;
-/// Fittings such as lashing rings and gussets are small: they add this to a window of one cell, and less to larger ones, g/cm².
+/// Error from small fittings such as lashing rings and gussets in a one-cell window, in g/cm². It decreases with window
+/// size.
 const FITTINGS: f32 = 13.0;
-/// What castings, posts, rails and cross members add to a window that lies on them, g/cm², and how far they reach from the ends and
-/// from roof and floor, millimetres.
+/// Error in a window on the frame (castings, posts, rails and cross members), in g/cm². `FRAME_MM` is the frame's
+/// extent from the ends, and from the roof and floor.
 const FRAME: f32 = 11.0;
 const FRAME_MM: (f64, f64) = (120.0, 90.0);
-/// Edges of a column and of its likes lie this many cells apart.
+/// The assumed offset between an edge and its prediction.
 const MISALIGNMENT: f32 = 0.2;
-/// Share of a grey level that rounding leaves in the mean of a window.
+/// Quantisation error of a window's mean, in grey levels.
 const ROUNDING: f32 = 0.3;
-/// Windows that are scored at each height.
+/// The maximum number of windows scored for each height, size and sign.
 const PEAKS: usize = 2;
 
-/// In which direction a window differs.
+/// The direction in which a window deviates from the prediction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::radiography) enum Sign {
     Denser,
@@ -73,31 +75,31 @@ impl Sign {
     }
 }
 
-/// A window that stands out.
+/// A high-contrast window and its score.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Peak {
     pub(crate) window: Window,
-    /// Which of [`SIZES_MM`] it has.
+    /// Index into [`SIZES_MM`].
     pub(crate) size: usize,
     pub(crate) sign: Sign,
-    /// By how much, g/cm²; positive.
+    /// Magnitude of the deviation, in g/cm². Always positive.
     pub(crate) contrast: f32,
-    /// What other windows differ by, g/cm².
+    /// Typical deviation of comparable windows, in g/cm².
     pub(crate) clutter: f32,
-    /// Contrast over clutter and all other errors: the signal-to-clutter ratio.
+    /// The signal-to-clutter ratio: contrast divided by the combined clutter and other errors.
     pub(crate) score: f32,
 }
 
 impl Peak {
-    /// Contrast over clutter alone.
+    /// Returns contrast divided by clutter, ignoring the other errors.
     pub(crate) fn bare_score(&self) -> f32 {
-        /// g/cm².
+        /// Noise floor, in g/cm².
         const NOISE: f32 = 0.2;
         self.contrast / (NOISE + self.clutter)
     }
 }
 
-/// Means of a window and of the strips around it; not a number for a strip beyond the field.
+/// The means of a window and its surrounding strips. A strip outside the field is NaN.
 struct Means {
     centre: f32,
     left: f32,
@@ -118,7 +120,7 @@ fn mean_of_known(one: f32, other: f32) -> f32 {
     0.5 * (one.min(other) + one.max(other))
 }
 
-/// A field at the height of a window, above it and below it.
+/// Running sums for a window's rows and for the strips above and below.
 struct Bands([Band; 3]);
 
 impl Bands {
@@ -140,18 +142,18 @@ impl Bands {
     }
 }
 
-/// One position of a window.
+/// The measurements at one window position. All masses are in g/cm².
 struct Probe {
     column: usize,
-    /// Mean mass in it, g/cm².
+    /// Mean areal mass.
     mass: f32,
-    /// By [`Sign`], g/cm².
+    /// Indexed by [`Sign`].
     contrasts: [f32; 2],
-    /// How much denser it is than the windows beside it, whatever lies above and below, g/cm².
+    /// Excess over the left and right strips only.
     along: f32,
-    /// How far its residual is from that around it, g/cm².
+    /// Absolute difference between the residuals of the window and its surroundings.
     deviation: f32,
-    /// The error that it has even in a load without clutter, g/cm².
+    /// The expected error in a load without clutter.
     floor: f32,
 }
 
@@ -161,23 +163,23 @@ struct Search<'a> {
     residual: Sums,
     texture: Texture,
     irregularity: f32,
-    /// The share of columns, and of rows, in which the frame may show.
+    /// Masks of the columns (`on_ends`) and rows (`on_rails`) where the frame may appear.
     on_ends: Band,
     on_rails: Band,
 }
 
-/// What the windows show.
+/// The result of the sliding-window search.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(in crate::radiography) struct Windows {
-    /// Those that stand out most at each height, the highest score first.
+    /// The best windows at each height, sorted by descending score.
     pub(crate) peaks: Vec<Peak>,
-    /// By size, the most that a window on goods stands out from its row alone, over the clutter there. It allows for no edge and
-    /// no fitting, so rules do not use it; a model learns when to trust it, and then finds faint objects in even goods.
+    /// For each size, the highest ratio of horizontal contrast to row clutter among windows on goods. It has no
+    /// tolerance for edges or fittings, so the rules ignore it. Trained models use it to find faint objects in uniform
+    /// goods.
     pub(crate) faint: [f32; SIZES_MM.len()],
 }
 
-/// Slides the windows over a scene and what its likes leave unexplained. `irregularity`, up to 1, scales the allowance for edges and
-/// rails.
+/// Runs the search over a scene and its residual. `irregularity` (at most 1) scales the tolerance for edges and rails.
 pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Windows {
     let (ends, rails) = scene.cells(FRAME_MM);
     let flags = |length: usize, flagged: &dyn Fn(usize) -> bool| {
@@ -227,11 +229,11 @@ pub(super) fn windows(scene: &Scene, residual: &Field, irregularity: f32) -> Win
 impl Search<'_> {
     #[inline(always)]
     fn probe(&self, window: &Window, small: bool, mass: &Means, residual: &Means) -> Probe {
-        // An object ends above and below; a whole stack of other goods does not.
+        // Require contrast above and below too, to distinguish an object from a whole stack of different goods.
         let beside = residual.beside();
         let denser = residual.centre - beside.max(residual.above).max(residual.below).max(0.0);
         let lighter = beside.min(residual.above).min(residual.below).min(0.0) - residual.centre;
-        // It also shows in the image itself: otherwise the likes lack something.
+        // Require contrast in the image too. Otherwise the residual only reflects a deficit in the prediction.
         let (thinner_side, thinner_end) = (mass.left.min(mass.right), mass.above.min(mass.below));
         let surround = if small {
             // The tip of a sack or the corner of a stack is small too, but has thicker goods on one side.
@@ -240,7 +242,7 @@ impl Search<'_> {
             thinner_side.max(thinner_end)
         };
         let denser = denser.min(mass.centre - surround);
-        // A lighter place that is empty, or open to one side, is a space between the goods.
+        // A lighter region that is empty or open on one side is just a gap between goods.
         let lighter = lighter.min(thinner_side.min(thinner_end) - mass.centre);
         let lighter = if mass.centre > self.scene.goods_min {
             lighter
@@ -274,9 +276,9 @@ impl Search<'_> {
         }
     }
 
-    /// See [`Windows::faint`]; of windows of this width at one height.
+    /// Computes [`WindowScores::row_scores`] for the windows of one width at one height.
     fn faint(&self, probes: &[Probe], width: usize) -> f32 {
-        /// g/cm².
+        /// Noise floor, in g/cm².
         const NOISE: f32 = 0.3;
         let on_goods = || {
             probes
@@ -332,18 +334,19 @@ impl Search<'_> {
     }
 }
 
-/// What the score of a window of this size is multiplied by.
+/// Returns the score multiplier for a window size.
 pub(super) fn size_factor(size: usize) -> f32 {
     if size < SMALL { 1.0 } else { LARGE }
 }
 
-/// Independent errors together.
+/// Adds independent errors in quadrature.
 #[inline(always)]
 fn norm(a: f32, b: f32, c: f32) -> f32 {
     (a * a + b * b + c * c).sqrt()
 }
 
-/// The median residual of the goods around each block: one machine among cartons is cluttered although its rows are not.
+/// Local clutter: the median absolute residual of the goods around each block. This covers cases such as one machine
+/// among cartons, which row statistics miss.
 struct Texture {
     block: (usize, usize),
     medians: Field,

@@ -1,4 +1,4 @@
-//! What a site model makes of an image: weights, marks and findings.
+//! Applies a site model to an image, producing weights, marks and findings.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -17,33 +17,35 @@ use crate::radiography::site::structure_match::StructureMatch;
 use crate::radiography::site::{SiteParts, candidates};
 use crate::radiography::weigh::{self, RATIO_PACKETS};
 
-/// An object is marked from this natural-log weight on: 0.5 dB, the lowest threshold that commissioning sets.
+/// The minimum natural-log likelihood ratio for marking an object. Equals 0.5 dB, the lowest threshold that
+/// commissioning sets.
 const MARKED: f64 = 0.115;
-/// Mass in a structure counts from this weight on: 1 dB.
+/// The minimum natural-log likelihood ratio for reporting extra mass in a structure. Equals 1 dB.
 const ADDED: f64 = 0.23;
-/// Windows that are looked at for families, and for marks: one object fills many.
+/// The number of top windows used for family weights and for marks, respectively. One object spans many windows.
 const BEST: (usize, usize) = (12, 48);
-/// Share of the objects of a family that look unlike it, as when only a part of them shows.
+/// The fraction of a family's objects with an atypical size or thickness, for example because they are only partly
+/// visible.
 const UNLIKE: f64 = 0.03;
-/// Share of the undeclared goods in "empty" containers that are too little to be a load.
+/// The fraction of undeclared goods in containers declared empty that are too small to count as a load.
 const NO_LOAD: f64 = 0.2;
-/// A weapon adds at least this, and a shield of nuclear material the second, g/cm².
+/// The minimum contrasts of a weapon and of a shield for nuclear material, in g/cm².
 const WEAPON_MIN: f32 = 10.0;
 const SHIELD_MIN: f32 = 55.0;
-/// What adds this much and stops the beam may be a shield, g/cm².
+/// The minimum contrast of a shield that the beam does not penetrate, in g/cm².
 const OPAQUE_MIN: f32 = 30.0;
-/// A body covers at least this area, cm², and adds at most this, g/cm².
+/// A person's minimum area in cm² and maximum contrast in g/cm².
 const BODY: (f64, f32) = (1_500.0, 45.0);
 
-/// A window with what it holds beyond its like.
+/// A classified window and its mass in excess of the prediction.
 pub(super) struct Object {
     pub(super) window: Window,
     score: f64,
-    /// Areal mass added in its thicker part, and that of the goods there, g/cm².
+    /// Areal mass of the object's thicker part in excess of the predicted goods (`background`). Both are in g/cm².
     pub(super) contrast: f32,
     pub(super) around: f32,
     pub(super) kg: f64,
-    /// The beam did not get through a good part of it.
+    /// The beam did not penetrate a quarter or more of the window.
     pub(super) opaque: bool,
 }
 
@@ -65,7 +67,8 @@ impl Object {
         }
     }
 
-    /// Whether size and thickness fit a family. An image cannot tell what packets are, or what they are wrapped in.
+    /// Returns whether the size and thickness are plausible for `family`. An image cannot identify the contents or
+    /// wrapping of packets, so the other families always match.
     fn could_be(&self, family: ThreatFamily, study: &Study<'_>) -> bool {
         let area_cm2 = (self.window.columns.len() * self.window.rows.len()) as f64 * study.scene.cell_cm2();
         match family {
@@ -77,8 +80,8 @@ impl Object {
     }
 }
 
-/// Puts the model's weights for hidden objects in the place of those of the rules, and marks the objects.
-/// Unless the image is `whole`, finding nothing weighs nothing.
+/// Replaces the rule-based weights for hidden objects with the model's, and marks the objects. Weights can only be
+/// negative if the load is `fully_imaged`.
 pub(super) fn find_objects(
     site: &SiteParts,
     study: &Study<'_>,
@@ -126,8 +129,9 @@ pub(super) fn find_objects(
     })
 }
 
-/// Where the rules find an anomaly under a mark of the model, the greater weight counts. The two have different false positives,
-/// and a model that was trained on simulated scans underrates soft objects in real ones. The finding replaces the model's own.
+/// Takes the higher weight where a rule-based anomaly overlaps one of the model's marks. Rules and model have different
+/// false positives, and a model trained on simulated scans underrates soft objects in real scans. The returned finding
+/// replaces the model's.
 pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -> Option<Finding> {
     if study.load.dark_share > DARK_MAX {
         return None;
@@ -153,8 +157,9 @@ pub(super) fn corroborate(study: &Study<'_>, own: &mut Own, marks: &Marks<'_>) -
     })
 }
 
-/// What the search of exports is not trained on: a silhouette in an "empty" container keeps its weight and its mark, and finding
-/// nothing counts no more against nuclear material than the rules allow, since only a shield shows.
+/// Restores the rule-based results that the model for 8-bit exports is not trained on. A silhouette in a container
+/// declared empty retains its weight and mark. A negative nuclear weight is limited to that of the rules, since only a
+/// shield would be visible.
 pub(super) fn keep_of_rules(by_rules: &Own, study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>) {
     let (people, nuclear) = (ThreatFamily::People.index(), ThreatFamily::Nuclear.index());
     own[nuclear] = own[nuclear].max(Some(by_rules[nuclear].unwrap_or(0).min(0)));
@@ -165,8 +170,8 @@ pub(super) fn keep_of_rules(by_rules: &Own, study: &Study<'_>, own: &mut Own, ma
     }
 }
 
-/// In a container that is declared empty and shows no load, the model's object counts for undeclared goods in the place of the
-/// rules' other anomalies, whose marks are not shown.
+/// Derives the weight for undeclared goods from the model's best object, if the container is declared empty and shows
+/// no load. This replaces the weight of rule-based anomalies, whose marks are not shown.
 pub(super) fn weigh_as_undeclared(study: &Study<'_>, own: &mut Own) {
     if study.contents.as_ref().is_some_and(|contents| !contents.is_load()) {
         let by_object = own[ThreatFamily::Narcotics.index()].map(|any| any + weight(NO_LOAD.ln()));
@@ -175,7 +180,8 @@ pub(super) fn weigh_as_undeclared(study: &Study<'_>, own: &mut Own) {
     }
 }
 
-/// Raises the weight for narcotics to that of what was added to the reefer unit, the floor or an end wall, and marks it.
+/// Compares the reefer unit, floor and end walls with their baselines. Marks any extra mass and raises the narcotics
+/// weight to match.
 pub(super) fn match_structures(
     known: &[StructureMatch],
     study: &Study<'_>,
@@ -220,7 +226,8 @@ pub(super) fn match_structures(
     known.iter().filter(is_expected).filter_map(finding).collect()
 }
 
-/// Adds what the look of the load says about the declared goods to the weight of its mass.
+/// Compares the load's appearance with the declared goods, and adds the result to the mass-based weight for undeclared
+/// goods.
 pub(super) fn match_goods(site: &SiteParts, study: &Study<'_>, load: &Signature, own: &mut Own) -> Option<Finding> {
     if study.manifest.empty {
         return None;

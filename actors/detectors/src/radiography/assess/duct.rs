@@ -1,8 +1,11 @@
-//! Slabs in the air duct of a reefer: between the machinery and the bulkhead, in the lower half of the unit.
+//! Detects slabs hidden in a reefer's air duct, which lies between the machinery and the bulkhead in the lower half of
+//! the unit.
 //!
-//! The beam runs along the duct, so its sheets are thin dark lines with air between them, and that air is lighter than the evaporator
-//! above it. A slab is a strip with no such air. Areal masses are taken relative to the evaporator, which cancels the grey scale, and
-//! depths relative to the bulkhead, which cancels the speed of the truck.
+//! The beam runs along the duct, so its metal sheets appear as thin dark lines, separated by air gaps that are lighter
+//! than the evaporator above. A slab appears as a vertical strip without an air gap.
+//!
+//! Areal masses are relative to the evaporator, which cancels the grey scale. Depths are relative to the bulkhead,
+//! which cancels the truck's speed. Heights run from 0 at the roof to 1 at the floor.
 
 use std::ops::Range;
 
@@ -10,32 +13,38 @@ use super::machinery::Block;
 use crate::radiography::anomaly::field::{Window, quantile};
 use crate::radiography::locate::{Bulkhead, EVAPORATOR, shares};
 
-/// The width of a strip as a share of the depth of the unit: about 4 cm, more than a sheet and less than a slab.
+/// Strip width relative to the unit's depth. About 4 cm: wider than a sheet, narrower than a slab.
 const STRIP: f32 = 0.085;
-/// The most that an honest strip weighs, by the depth at which it begins. Pipes and the wall of the machinery stand before the duct.
+/// The maximum mass of a strip in an empty duct, by starting depth. Pipes and the machinery wall lie in front of the
+/// duct.
 const HONEST: [(f32, f32); 3] = [(0.64, 1.45), (0.74, 1.05), (0.84, 0.88)];
-/// What is added to that by height, because a fan beam spreads the evaporator and the floor over the duct.
+/// Added to the baseline by height, because the fan beam projects the evaporator and floor onto the duct.
 const SPREAD: [(f32, f32); 5] = [(0.5, 0.35), (0.67, 0.15), (0.78, -0.1), (0.9, -0.05), (1.0, 0.3)];
-/// A compressor fills the first depths and may reach the second, where it is at most so many times as heavy.
+/// The depths that a compressor fills, the depth that it may extend to, and the maximum mass of that extension relative
+/// to the compressor.
 const COMPRESSOR: (Range<f32>, f32, f32) = (0.42..0.58, 0.84, 1.15);
-/// Up to this depth and height a fan beam may show the motor of the far fan.
+/// Up to this depth and height, the beam may project the motor of the far fan onto the duct.
 const FAN: (f32, f32) = (0.72, 0.58);
-/// From this depth on a strip may be the bulkhead itself, which is at most so many times as heavy as beside the evaporator.
+/// The depth from which a strip may be the bulkhead itself, and its maximum mass relative to the same strip at
+/// evaporator height.
 const BULKHEAD: (f32, f32) = (0.88, 1.3);
-/// A row is laden if it weighs this much throughout these depths.
+/// A row contains cargo if it exceeds this mass throughout this depth range.
 const LADEN: (f32, Range<f32>) = (0.8, 1.2..1.33);
-/// Below this height, what weighs less than this there is the floor or a side guide of the trailer, and lies over the duct too.
+/// A height and a mass. In rows nearer the floor, a smaller mass behind the bulkhead is the trailer's floor or side
+/// guide, which also overlaps the duct.
 const TRAILER: (f32, f32) = (0.8, 1.2);
-/// What a load adds to a strip, by depth, because no truck is quite square to the beam. From the last depth on it hides the strip.
+/// The mass that cargo adds to a strip, by depth, because trucks are never exactly perpendicular to the beam. Beyond
+/// the last depth, cargo hides the strip.
 const SPILL: [(f32, f32); 3] = [(0.8, 0.05), (0.86, 0.15), (0.9, 1.0)];
-/// A row counts within these limits, so that neither a gap between bricks nor one dense fitting decides.
+/// Each row's excess is clamped to this range, so that a gap between bricks or one dense fitting cannot dominate.
 const ROW_EXCESS: (f32, f32) = (-0.3, 0.6);
-/// What is lower may be a valve or a bracket, and counts in proportion, millimetres.
+/// A shorter run may be a valve or bracket, so its score is scaled down in proportion.
 const FITTING_MM: f64 = 270.0;
-/// The natural-log likelihood ratio by score. It is an operating point: the shipped policy holds from a score of about 55.
+/// Maps a score to a natural-log likelihood ratio. Chosen so that the shipped policy holds a container from a score of
+/// about 55.
 const LOG_RATIO: [(f32, f32); 3] = [(35.0, 0.0), (55.0, 2.8), (200.0, 5.3)];
 
-/// What fills a part of the duct.
+/// An object that fills part of the duct.
 pub(super) struct Slab {
     pub(super) block: Block,
     /// Natural-log likelihood ratio for narcotics.
@@ -43,7 +52,7 @@ pub(super) struct Slab {
 }
 
 impl Slab {
-    /// None if the duct is as light as an honest one.
+    /// Returns the best slab, or `None` if the duct appears empty.
     pub(super) fn find(unit: &Bulkhead, row_mm: f64) -> Option<Self> {
         let (picture, evaporator) = (&unit.picture, unit.evaporator());
         let width = ((STRIP * unit.depth as f32).round() as usize).max(3);
@@ -88,7 +97,7 @@ impl Slab {
         (*score > LOG_RATIO[0].0).then(|| Self {
             block: Block {
                 bounds_mm: unit.bounds_mm(&outline, row_mm),
-                // An empty duct weighs about half as much as the evaporator.
+                // An empty duct has about half the areal mass of the evaporator.
                 areal: quantile(&mut cells, 0.5) - evaporator / 2.0,
             },
             log_ratio: f64::from(interpolated(&LOG_RATIO, *score)),
@@ -110,7 +119,7 @@ fn heaviest_run(rows: Range<usize>, value: impl Fn(usize) -> f32) -> (f32, Range
     best
 }
 
-/// Piecewise linear through the points, and level beyond them.
+/// Interpolates linearly between `points`. The result is constant outside their range.
 fn interpolated(points: &[(f32, f32)], at: f32) -> f32 {
     let rise =
         |pair: &[(f32, f32)]| (pair[1].1 - pair[0].1) * ((at - pair[0].0) / (pair[1].0 - pair[0].0)).clamp(0.0, 1.0);

@@ -1,8 +1,8 @@
-//! What is in a container that is declared empty.
+//! Measures the contents of a container that is declared empty.
 //!
-//! The mass of the whole image tells little: walls differ, the fan beam shows roof and floor as bands, and the grey scale may be
-//! unknown. But all of that is the same along the container. So a load is what stands out from its own row, or a band of rows
-//! that is thicker than any roof or floor.
+//! Total mass is unreliable: walls vary, the fan beam projects the roof and floor as bands, and the grey scale may be
+//! unknown. These effects are constant along the container, however. A load is therefore detected as an excess over its
+//! row's baseline, or as a band of rows thicker than any roof or floor.
 
 use crate::radiography::View;
 use crate::radiography::anomaly::field::{Window, quantile};
@@ -10,31 +10,31 @@ use crate::radiography::anomaly::greys::Greys;
 use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::load::Load;
 
-/// Share of a row that is taken to be free of goods.
+/// The fraction of each row that is assumed to be free of goods.
 const FREE: f32 = 0.15;
-/// Gussets, door gear and the baffle plate of a reefer reach this far from the ends, millimetres.
+/// The extent of gussets, door gear and a reefer's baffle plate from the ends.
 const ENDS_MM: f64 = 330.0;
-/// Rails, fork pockets and the gooseneck tunnel reach this far from the upper and lower edges, millimetres.
+/// The extent of rails, fork pockets and the gooseneck tunnel from the top and bottom edges.
 const RAILS_MM: f64 = 210.0;
-/// The fan beam spreads the floor over this height at most, millimetres.
+/// The maximum height of the floor's projection in the fan beam.
 const FLOOR_MM: f64 = 450.0;
-/// Least excess of goods over the empty container, g/cm², and their least width and height, millimetres.
+/// Goods must exceed the baseline by this mass in g/cm², over this width and height in millimetres.
 const GOODS: (f32, f64) = (8.0, 150.0);
-/// The same where the frame of the container is in the way.
+/// The minimum excess and height where goods overlap the container's frame.
 const GOODS_ON_FRAME: (f32, f64) = (50.0, 90.0);
-/// Walls exceed their nominal mass by less, whatever the grey scale, g/cm².
+/// Upper bound on the walls' excess over their nominal mass at any grey scale, in g/cm².
 const WALLS_EXCESS_MAX: f32 = 12.0;
-/// The floor and the frame that are in view weigh less, kilograms.
+/// Upper bound on the mass of the visible floor and frame.
 const FLOOR_KG: f64 = 700.0;
-/// Less is dunnage, or an object for the anomaly search, kilograms.
+/// Anything lighter is dunnage, or is left to the anomaly search.
 const LOAD_MIN_KG: f64 = 100.0;
 
 /// Goods in a container that should have none.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Contents {
-    /// As cellulose, kilograms.
+    /// Cellulose-equivalent mass.
     pub(crate) kg: f64,
-    /// The outline of the largest part; none if there is nothing.
+    /// The bounding box of the largest part, if any.
     pub(crate) largest: Option<Window>,
 }
 
@@ -54,7 +54,7 @@ impl Contents {
         }));
         let cells = parts.iter().flat_map(|part| &part.cells);
         let sum: f32 = cells.map(|&(column, row)| excess(column, row)).sum();
-        // A thin layer over all of the floor has no shape of its own, but a raw image gives its mass.
+        // A thin layer across the whole floor forms no region, but a raw image still reveals its mass.
         let certain = scene.greys == Greys::Fine && load.goods_kg > FLOOR_KG + 4.0 * load.sigma_kg;
         let by_mass = if certain { load.goods_kg } else { 0.0 };
         Self {
@@ -71,7 +71,7 @@ impl Contents {
     }
 }
 
-/// The mass of the empty container in each row, g/cm² beyond its nominal walls.
+/// Estimates each row's mass in the empty container, in g/cm² above the nominal walls.
 fn bare_rows(scene: &Scene) -> Vec<f32> {
     let mass = &scene.mass;
     let row_level = |row: usize| {

@@ -1,8 +1,9 @@
-//! The reefer unit, a region of its own and a known hiding place.
+//! Searches the reefer unit, a known hiding place, separately from the load.
 //!
-//! A unit has no like in the image, and it is full of dense parts. But those are small (fan motors, the compressor) or light (coils,
-//! ducts), while packets fill a cavity across the width of the container. So what is measured is the thickest solid block of the size of
-//! a few packets. That is an absolute thickness, which a picture of unknown grey scale does not give.
+//! The unit cannot be predicted from other columns, and it is full of dense parts. Those parts are either small (fan
+//! motors, compressor) or light (coils, ducts), whereas packets fill a cavity across the container's width. This module
+//! therefore measures the thickest solid block the size of a few packets. It needs absolute thickness, so it skips
+//! images with an unknown grey scale.
 
 use crate::radiography::View;
 use crate::radiography::anomaly::field::{Window, quantile};
@@ -11,21 +12,21 @@ use crate::radiography::anomaly::scene::Scene;
 use crate::radiography::grid::Grid;
 use crate::radiography::load::Load;
 
-/// Width and height of the block, millimetres: more than a fan motor.
+/// Width and height of the block, chosen to be larger than a fan motor.
 const BLOCK_MM: (f64, f64) = (210.0, 150.0);
-/// A block is as thick as all but this share of its cells.
+/// A block's thickness is this quantile of its cells.
 const THINNER: f32 = 0.15;
-/// The frame of the container reaches this far from the upper and lower edges, millimetres.
+/// The extent of the container's frame from the top and bottom edges.
 const FRAME_MM: f64 = 150.0;
-/// The evaporator section is thinner than this, g/cm²: its coil, seen along its length, is some 50.
+/// Upper bound on a normal evaporator section, in g/cm². Its coil, viewed lengthwise, has about 50.
 const EVAPORATOR_MAX: f32 = 65.0;
 
 /// A solid block in the unit.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Block {
-    /// Left, top, width and height, millimetres from the first cell of the grid.
+    /// Left, top, width and height, relative to the grid's origin.
     pub(crate) bounds_mm: [f64; 4],
-    /// Areal mass as cellulose, g/cm².
+    /// Cellulose-equivalent areal mass, in g/cm².
     pub(crate) areal: f32,
 }
 
@@ -45,7 +46,7 @@ pub(in crate::radiography) struct Machinery {
 }
 
 impl Machinery {
-    /// None without a unit, or if the image cannot tell what is in it.
+    /// Measures the reefer unit. Returns `None` if there is no unit, or the image is not a raw side view.
     pub(crate) fn of(grid: &Grid, load: &Load, cargo: &Scene) -> Option<Self> {
         let columns = load
             .machinery
@@ -74,12 +75,13 @@ impl Machinery {
         })
     }
 
-    /// A block that is too thick for the evaporator section. The compressor section has such blocks of its own.
+    /// Returns the evaporator block if it is suspiciously thick. The compressor section is not checked, because thick
+    /// blocks are normal there.
     pub(crate) fn packets(&self) -> Option<&Block> {
         Some(&self.evaporator).filter(|block| block.areal > EVAPORATOR_MAX)
     }
 
-    /// The thicker of both blocks.
+    /// Returns the thicker of the two blocks.
     pub(crate) fn thickest(&self) -> &Block {
         if self.compressor.areal > self.evaporator.areal {
             &self.compressor

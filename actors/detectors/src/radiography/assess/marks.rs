@@ -1,4 +1,4 @@
-//! The places that an officer is shown: one mark for each object.
+//! Collects the image regions (marks) that are highlighted for an officer, one per object.
 
 use super::by_site::Object;
 use super::empty::Contents;
@@ -10,7 +10,7 @@ use crate::radiography::body::Silhouette;
 use crate::radiography::site::structure::Structure;
 use crate::radiography::size_type::SizeType;
 
-/// The most marks in one container, besides those in structures.
+/// The maximum number of marks per container, excluding marks in structures.
 pub(super) const MARKS_MAX: usize = 12;
 
 /// The marks of one image, the most important first.
@@ -61,7 +61,8 @@ impl<'a> Marks<'a> {
         self.add(self.study.scene.bounds_mm(&object.window), words);
     }
 
-    /// A mark that only touches it is that of a neighbour.
+    /// Marks a blob, unless an existing mark covers its centre or is centred inside it. Marks that only touch it belong
+    /// to neighbouring objects.
     pub(crate) fn blob(&mut self, blob: &Blob) {
         let Study { scene, grid, .. } = self.study;
         let (bounds_mm, middle) = (scene.bounds_mm(&blob.window), blob.window.middle());
@@ -98,7 +99,7 @@ impl<'a> Marks<'a> {
     }
 
     pub(crate) fn in_machinery(&mut self, block: &Block) {
-        // Tyres or machine parts that reach the roof can look like a unit.
+        // Tyres or machine parts stacked to the roof can be mistaken for a reefer unit.
         if SizeType(&self.study.manifest.size_type).is_reefer() == Some(false) {
             return self.block(block);
         }
@@ -106,7 +107,7 @@ impl<'a> Marks<'a> {
         self.add(block.bounds_mm, words);
     }
 
-    /// The objects in the load must not crowd this mark out: it may be the reason for a hold.
+    /// Marks extra mass in a structure. The mark may be the reason for a hold, so it does not count towards the limit.
     pub(crate) fn in_structure(&mut self, structure: Structure, block: &Block) {
         self.room += 1;
         match structure {
@@ -115,7 +116,7 @@ impl<'a> Marks<'a> {
         }
     }
 
-    /// It comes first, because it is easy to overlook.
+    /// Marks a slab in the air duct. The mark is listed first, because slabs are easy to overlook.
     pub(crate) fn in_duct(&mut self, slab: &Block) {
         let words = format!(
             "in the reefer unit: {:+.0} kg, {:.1} g/cm2 in its air duct",
@@ -130,7 +131,7 @@ impl<'a> Marks<'a> {
         self.add(block.bounds_mm, words);
     }
 
-    /// Marks a place unless it is part of an object that has a mark.
+    /// Adds a mark, unless it overlaps an existing mark or the limit is reached.
     fn add(&mut self, bounds_mm: [f64; 4], words: String) {
         if self.marked.len() < self.room && !self.overlaps(bounds_mm) {
             self.marked.push((bounds_mm, words));
@@ -142,7 +143,7 @@ impl<'a> Marks<'a> {
         self.marked.iter().any(|(known, _)| meet(*known, bounds_mm))
     }
 
-    /// What each mark says. `container` names one of two.
+    /// Returns each mark's description. `container` is "left" or "right" if the trailer carries two.
     pub(crate) fn details(self, container: Option<&str>) -> Vec<String> {
         let Study { grid, load, scene, .. } = self.study;
         let which = container

@@ -1,4 +1,4 @@
-//! Everything that is measured in the image of a load, once, for rules and model alike.
+//! Computes the measurements of a load's image once, for use by both the rules and the model.
 
 use portcullis_domain::manifest::Manifest;
 
@@ -21,18 +21,18 @@ pub(in crate::radiography) struct Study<'a> {
     pub(crate) manifest: &'a Manifest,
     pub(crate) order: Order,
     pub(crate) scene: Scene,
-    /// What the most similar columns do not explain, g/cm².
+    /// Areal mass minus its prediction from similar columns, in g/cm².
     pub(crate) residual: Field,
     pub(crate) outliers: Outliers,
-    /// The mass against the declared one; none unless goods and their mass are declared and the image gives a mass to compare.
+    /// Measured versus declared mass. `None` unless a mass of goods is declared and the image yields a comparable mass.
     pub(crate) mass: Option<Mass>,
-    /// What is in it, if it is declared empty and its rows are known.
+    /// `None` unless the container is declared empty and was located in the image.
     pub(crate) contents: Option<Contents>,
     pub(crate) machinery: Option<Machinery>,
 }
 
 impl<'a> Study<'a> {
-    /// None if the load has no cell.
+    /// Measures the load. Returns `None` if it has no cells.
     pub(crate) fn of(
         grid: &'a Grid,
         load: &'a Load,
@@ -58,13 +58,13 @@ impl<'a> Study<'a> {
         })
     }
 
-    /// Share of the load that the beam reached and got through.
+    /// Returns the fraction of the load that was both scanned and penetrated.
     pub(crate) fn seen(&self) -> f64 {
         self.load.coverage * (1.0 - self.load.dark_share)
     }
 }
 
-/// The declared mass of the goods; none if there are none, or if it is missing. Goods of no mass are a missing mass.
+/// Returns the declared mass of the goods, or `None` if it is missing or zero, or the container is declared empty.
 pub(super) fn declared_kg(manifest: &Manifest) -> Option<f64> {
     let grams = manifest
         .declared_mass_g()

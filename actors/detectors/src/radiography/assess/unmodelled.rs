@@ -1,4 +1,5 @@
-//! What no model is trained on, and is therefore searched whatever weighs the load: several alike objects, and a reefer's air duct.
+//! Searches for multiple similar objects and for slabs in a reefer's air duct. No model is trained on these, so they
+//! run with both rules and models.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -12,14 +13,16 @@ use crate::radiography::anomaly::greys::Greys;
 use crate::radiography::goods::Order;
 use crate::radiography::{DARK_MAX, SizeType, View};
 
-/// So many distinct objects are suspect together, with this likelihood ratio: an operating point at which the shipped policy holds.
+/// The number of distinct blobs that is suspicious, and the resulting likelihood ratio. The ratio is chosen so that the
+/// shipped policy holds the container.
 const SEVERAL: (usize, f64) = (3, 20.0);
-/// An object is distinct from this score on: in raw images, and in 8 bits, where scores are lower.
+/// The minimum score of a distinct blob in raw images, and in 8-bit images, where scores are lower.
 const DISTINCT: (f32, f32) = (3.0, 1.8);
 
-/// Marks the other objects of a load that has a mark, and weighs those that hid each other from the search.
+/// Marks further objects in an already marked load, and raises the narcotics weight for objects that masked each other
+/// in the main search.
 pub(super) fn search_blobs(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
-    // Mixed goods are full of objects, and so are a tank, the floor from above and the side guides of a trailer.
+    // Blobs are normal in mixed goods, tanks, top views of the floor and a trailer's side guides.
     let weighs = study.scene.view == View::Side
         && !matches!(study.order, Order::Empty | Order::Mixed)
         && !SizeType(&study.manifest.size_type).is_tank();
@@ -32,9 +35,9 @@ pub(super) fn search_blobs(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'
         Greys::Coarse => DISTINCT.1,
     };
     let distinct = blobs.iter().filter(|blob| blob.score >= least).count();
-    // More are part of the goods, such as the motors of appliances.
+    // More than `MARKS_MAX` blobs are assumed to be part of the goods, such as the motors of appliances.
     let several = weighs && distinct >= SEVERAL.0 && blobs.len() <= MARKS_MAX;
-    // A model that has seen them knows better what they are.
+    // If any family already has this much weight, trust the existing classification.
     if several && own.iter().all(|known| *known < Some(weight(SEVERAL.1.ln()))) {
         let reason = format!("{distinct} objects that are denser than the goods around them");
         raise_narcotics(SEVERAL.1.ln(), &reason, own, findings);
@@ -49,7 +52,8 @@ pub(super) fn search_blobs(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'
     }
 }
 
-/// Raises the weight for narcotics, if this is more. A case keeps one reason for it, so the others give way.
+/// Raises the narcotics weight to `log_ratio` if that is higher. Replaces earlier narcotics findings, because a case
+/// stores only one reason.
 fn raise_narcotics(log_ratio: f64, reason: &str, own: &mut Own, findings: &mut Vec<Finding>) {
     let (family, raised) = (ThreatFamily::Narcotics, weight(log_ratio));
     if Some(raised) > own[family.index()] {
@@ -60,7 +64,7 @@ fn raise_narcotics(log_ratio: f64, reason: &str, own: &mut Own, findings: &mut V
     }
 }
 
-/// Weighs and marks a slab, or says that the duct could not be searched.
+/// Scores and marks a slab in the air duct, or reports that the duct could not be searched.
 pub(super) fn search_duct(study: &Study<'_>, own: &mut Own, marks: &mut Marks<'_>, findings: &mut Vec<Finding>) {
     let Study { grid, load, .. } = study;
     if study.scene.view == View::Above || (load.machinery.is_none() && !load.reefer_declared) {

@@ -1,16 +1,16 @@
-//! The result for one container, and for two on one trailer.
+//! The assessment of a container's image, and the merging of two containers on one trailer.
 
 use portcullis_domain::evidence::Ability;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::Own;
 
-/// What an image says, without a vendor's report.
+/// The evidence from an image, before vendor reports are merged in.
 pub(super) struct Weighed {
     pub(super) own: Own,
     pub(super) ability: Ability,
     pub(super) findings: Vec<Finding>,
-    /// The details of its marks, the most important first.
+    /// The descriptions of the marks, most important first.
     pub(super) marks: Vec<String>,
 }
 
@@ -22,7 +22,8 @@ impl Weighed {
         marks: Vec::new(),
     };
 
-    /// Either container may be the declared one, so neither makes up for the other.
+    /// Merges two assessments, taking the worse value of each weight and of the ability. Either container may be the
+    /// declared one, so a clean result must not offset the other.
     pub(super) fn worse_of(mut twins: [Self; 2]) -> Self {
         let is_verified = |finding: &Finding| finding.code == FindingCode::EmptyVerified;
         let both_verified = twins.iter().all(|twin| twin.findings.iter().any(is_verified));

@@ -1,62 +1,68 @@
-//! The bulkhead of a reefer unit from the side, to the centimetre: the air duct before it is only a few cells wide.
+//! Locates a reefer unit's bulkhead in a side view. Centimetre precision is needed, because the adjacent air duct is
+//! only a few cells wide.
 //!
-//! Only the upper half of the unit is used, because what is hidden in the duct can join the machinery to the load. A unit is told
-//! from doors and goods by the motor of an evaporator fan, which also gives the scale where the truck changed its speed.
+//! Only the upper half of the unit is used, because contraband in the duct can hide the gap between machinery and load.
+//! An evaporator fan motor distinguishes a unit from doors and goods. Its position also gives the scale if the truck
+//! changed speed.
 
 use std::ops::Range;
 
 use super::{Body, Raster, Side};
 use crate::radiography::anomaly::field::{Field, Sums, Window, quantile};
 
-/// Width of a column of the picture, millimetres. All depths here are in such columns from the end of the box.
+/// Column width of the resampled picture. All depths in this module count such columns from the container's end.
 const COLUMN_MM: f64 = 10.0;
 const DEPTH: usize = 100;
-/// From roof to floor, a unit leans by at most so many columns. It pivots about this share of its height.
+/// A unit's maximum lean from roof to floor, in columns. `PIVOT` is the centre of rotation, as a fraction of the
+/// height.
 const LEAN_MAX: usize = 12;
 const PIVOT: f32 = 0.25;
-/// The sheets that give the lean, a fan motor and a bulkhead stand at these depths.
+/// Search ranges for the metal sheets (used to estimate the lean), the fan motor and the bulkhead.
 const SHEETS: Range<usize> = 25..65;
 const MOTOR: Range<usize> = 14..42;
 const BULKHEAD: Range<usize> = 36..64;
-/// A bulkhead is between these multiples of the depth of a motor.
+/// The minimum and maximum ratio of the bulkhead's depth to the motor's.
 const BEHIND_MOTOR: (f32, f32) = (1.45, 2.3);
-/// Shares of the height: the plenum above the fans, the fans, and the evaporator as a fan beam shows it.
+/// Vertical extents of the plenum, the fans and the evaporator's fan-beam projection, as fractions of the height from
+/// the roof.
 const PLENUM: Range<f32> = 0.04..0.14;
 const FANS: Range<f32> = 0.08..0.42;
 pub(in crate::radiography) const EVAPORATOR: Range<f32> = 0.3..0.48;
-/// Contrasts are differences of the logarithm of areal mass plus this, so that the grey scale matters little, g/cm².
+/// Contrasts are differences of `ln(areal mass + LOG_OFFSET)`, which makes them insensitive to the grey scale. In
+/// g/cm².
 const OFFSET: f32 = 4.0;
-/// More is black, and less is no part of a unit, g/cm².
+/// Higher masses appear black and are clipped. Masses below `MIN_UNIT_AREAL` are not part of a unit. Both are in g/cm².
 const BLACK: f32 = 120.0;
 const UNIT_MIN: f32 = 10.0;
-/// The contrasts of motor and bulkhead that together prove a unit, and those of which one is enough in a declared reefer.
+/// Thresholds for the `(motor, bulkhead)` contrasts. An undeclared unit must reach both of these. A declared reefer
+/// only needs one of `LIKELY_CONTRASTS`.
 const EVIDENT: (f32, f32) = (0.5, 0.45);
 const LIKELY: (f32, f32) = (0.35, 0.6);
-/// An evaporator is at most so many times as heavy as the plenum. Goods under their headroom are heavier.
+/// The maximum mass ratio of evaporator to plenum. Goods with empty space above them have a higher ratio.
 const OVER_PLENUM_MAX: f32 = 6.0;
-/// And at least so many times. An object before the gusset of a dry box is no fan.
+/// The minimum mass ratio of evaporator to plenum. Prevents mistaking an object near a dry container's gusset for a
+/// fan.
 const OVER_PLENUM_MIN: f32 = 1.5;
-/// Where a load touches the bulkhead, the step up to it counts for this share.
+/// The relative weight of a rising edge, which occurs where the load touches the bulkhead.
 const RISE: f32 = 0.7;
 
-/// A bulkhead, with the unit before it.
+/// A located bulkhead, with a picture of the reefer unit.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Bulkhead {
-    /// Areal mass by depth and row, upright, g/cm².
+    /// Areal mass by depth and row in g/cm², corrected for lean.
     pub(crate) picture: Field,
-    /// Its own column.
+    /// The bulkhead's column in `picture`.
     pub(crate) depth: usize,
     side: Side,
-    /// The end of the box, millimetres from the first column of the image.
+    /// The position of the container's end, measured from the image's first column.
     end_mm: f64,
     lean: f32,
-    /// Contrasts of the fan motor and of the bulkhead.
     motor: f32,
     edge: f32,
 }
 
 impl Bulkhead {
-    /// None unless this end looks like a reefer unit.
+    /// Locates the bulkhead at `side`. Returns `None` if that end does not resemble a reefer unit.
     pub(super) fn find(raster: &Raster, body: &Body, side: Side) -> Option<Self> {
         let cell_mm = raster.cell_mm().0;
         let end_mm = match side {
@@ -92,7 +98,7 @@ impl Bulkhead {
         (motor >= LIKELY.0 || (edge >= LIKELY.1 && found.is_airy())).then_some(found)
     }
 
-    /// It is taken for a reefer unit even if none is declared.
+    /// Returns whether the evidence is strong enough to accept an undeclared reefer unit.
     pub(super) fn is_evident(&self) -> bool {
         self.motor >= EVIDENT.0
             && self.edge >= EVIDENT.1
@@ -100,7 +106,7 @@ impl Bulkhead {
             && self.over_duct() >= OVER_PLENUM_MIN * self.plenum()
     }
 
-    /// Of two ends, the unit is at the one with more of this.
+    /// Returns the score used to choose between the container's two ends. Higher is better.
     pub(super) fn contrast(&self) -> f32 {
         self.motor + self.edge
     }
@@ -125,14 +131,15 @@ impl Bulkhead {
         self.median(0.35..0.65, EVAPORATOR)
     }
 
-    /// Areal mass of the evaporator above the duct, g/cm². The parts around it bound it, so that packets there cannot raise it.
+    /// Returns the areal mass of the evaporator above the duct, in g/cm². The value is bounded using neighbouring
+    /// parts, so that hidden packets cannot inflate it.
     pub(crate) fn evaporator(&self) -> f32 {
         let own = self.over_duct().min(3.0 * self.plenum());
         own.max(0.6 * self.core().min(OVER_PLENUM_MAX * self.plenum()))
             .max(UNIT_MIN)
     }
 
-    /// Of the part between these shares of the depth and of the height.
+    /// Returns the median mass of a region given in fractions of the unit's depth and height.
     fn median(&self, depths: Range<f32>, heights: Range<f32>) -> f32 {
         let part = Window {
             columns: shares(depths, self.depth),
@@ -142,7 +149,7 @@ impl Bulkhead {
         quantile(&mut cells.collect::<Vec<_>>(), 0.5)
     }
 
-    /// Left, top, width and height of a part of the picture, millimetres from the first cell of the grid.
+    /// Returns a picture window's left, top, width and height, relative to the grid's origin.
     pub(crate) fn bounds_mm(&self, Window { columns, rows }: &Window, row_mm: f64) -> [f64; 4] {
         let shift = shift(self.lean, rows.start.midpoint(rows.end), self.picture.rows) as f64 - LEAN_MAX as f64;
         let [from, to] = [columns.start, columns.end].map(|at| at_depth(self.end_mm, self.side, at as f64 + shift));
@@ -155,7 +162,7 @@ impl Bulkhead {
     }
 }
 
-/// The cells between two shares of a length.
+/// Converts a range of fractions of `len` to a range of indices.
 pub(in crate::radiography) fn shares(shares: Range<f32>, of: usize) -> Range<usize> {
     (shares.start * of as f32) as usize..(shares.end * of as f32) as usize
 }
@@ -167,7 +174,7 @@ fn at_depth(end_mm: f64, side: Side, depth: f64) -> f64 {
     }
 }
 
-/// The column of the leaning picture at which a row of the upright one begins.
+/// Returns the column offset that corrects `row` for the lean.
 fn shift(lean: f32, row: usize, rows: usize) -> usize {
     (LEAN_MAX as f32 + lean * (row as f32 / rows as f32 - PIVOT) + 0.5) as usize
 }
@@ -177,7 +184,7 @@ fn upright(leaning: &Field, lean: f32) -> Field {
     Field::from_fn(DEPTH, leaning.rows, |depth, row| leaning.at(depth + shifts[row], row))
 }
 
-/// The lean at which the edges of the sheets add up to the sharpest profile.
+/// Returns the lean that gives the sharpest summed profile of the sheet edges.
 fn lean_of(logs: &Field) -> f32 {
     let by_rows = logs.transposed();
     let sharpness = |lean: f32| -> f32 {
@@ -195,7 +202,7 @@ fn lean_of(logs: &Field) -> f32 {
     sharpest.map_or(0.0, |(_, lean)| lean)
 }
 
-/// Contrast and depth of the spot among the fans that is heaviest against all its four sides.
+/// Finds the spot in the fan region with the highest contrast to all four sides. Returns its contrast and depth.
 fn motor(logs: &Field, row_mm: f64) -> Option<(f32, usize)> {
     let (sums, height) = (Sums::of(logs), super::cells(90.0, row_mm));
     let (beside, above) = (8, super::cells(150.0, row_mm));
@@ -212,7 +219,7 @@ fn motor(logs: &Field, row_mm: f64) -> Option<(f32, usize)> {
     contrasts.max_by(|a, b| a.0.total_cmp(&b.0))
 }
 
-/// The mean step behind a depth in the upper half: down to free space, or up from the unit to a load.
+/// Returns the mean edge strength at `depth` in the upper half. The edge either falls to free space or rises to a load.
 fn edge(logs: &Field, depth: usize) -> f32 {
     let (rows, unit_min) = (
         shares(PLENUM.start..EVAPORATOR.end, logs.rows),

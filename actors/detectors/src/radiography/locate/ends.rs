@@ -1,23 +1,24 @@
-//! The ends of a container: their lean, corner posts and doors.
+//! Analyses the ends of a container: their lean, corner posts and doors.
 
 use std::ops::Range;
 
 use super::roof::{Roof, regression};
 use super::{AIR_MAX, Body, Frame, Raster, Side, cells, quantile, sampled};
 
-/// At each end, doors, front wall and corner posts stand in the way for at least this far, and at most that far, millimetres.
+/// The minimum length obscured by the doors, front wall and corner posts at each end. `END_MAX_MM` is the maximum.
 pub(in crate::radiography) const END_MM: f64 = 120.0;
 const END_MAX_MM: f64 = 300.0;
-/// A post is heavier than the walls by at least this much, g/cm².
+/// A post's minimum areal mass in excess of the walls, in g/cm².
 const POST_MIN: f32 = 4.0;
 /// Doors with their frame and bars are at least this many times as heavy as a front wall.
 const DOOR_RATIO: f32 = 1.5;
-/// A leaning end is followed this far to either side, millimetres.
+/// The search radius for tracing a leaning end.
 const LEAN_REACH_MM: f64 = 300.0;
-/// The headroom, which loads leave free, is this share of the height.
+/// The fraction of the height below the roof that is normally free of cargo.
 const HEADROOM_SHARE: f64 = 0.15;
 
-/// Columns that the ends move to the right in each row; 0 unless the box is tilted and its ends agree.
+/// Returns the rightward shift of the ends in columns per row. Returns 0 unless the roof is tilted and the ends lean
+/// accordingly.
 pub(super) fn lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: usize) -> f64 {
     if frame.is_level() {
         return 0.0;
@@ -43,17 +44,17 @@ pub(super) fn lean(raster: &Raster, frame: Frame, columns: &Range<usize>, rows: 
         (Some(left), Some(right)) => left.midpoint(right),
         (one, other) => one.or(other).unwrap_or(0.0),
     };
-    // A box that is turned leans against the slope of its roof.
+    // In a rotated container, lean and roof slope have opposite signs.
     if lean * frame.slope < 0.0 { lean } else { 0.0 }
 }
 
-/// Tells corner posts from walls and goods: a post runs from roof to floor, which a load does not.
+/// Detects corner posts. Unlike cargo, a post spans the full height from roof to floor.
 pub(super) struct Posts<'a> {
     raster: &'a Raster,
     frame: Frame,
     roof: &'a Roof,
     rows: usize,
-    /// The lightest part of a usual column, g/cm².
+    /// The walls' areal mass in g/cm², estimated from the lightest part of a typical column.
     walls: f32,
 }
 
@@ -85,29 +86,30 @@ impl<'a> Posts<'a> {
             .is_some_and(|areal| areal > self.walls + POST_MIN)
     }
 
-    /// Whether the left end has a post, and the right one.
+    /// Returns whether the left and right ends each have a post.
     pub(super) fn at_ends(&self) -> [bool; 2] {
         let most = cells(END_MAX_MM, self.raster.cell_mm().0);
         [Side::Left, Side::Right].map(|side| (0..most).any(|depth| self.is_at(side, depth)))
     }
 
-    /// Whether the walls are bare just behind where a post would end. They are not where an image is cut through a high stack.
+    /// Returns whether the column just past the maximum post depth is clear. This distinguishes a post from a tall
+    /// stack cut by the image's edge.
     pub(super) fn is_bare_behind(&self, side: Side) -> bool {
         !self.is_at(side, cells(END_MAX_MM, self.raster.cell_mm().0))
     }
 
-    /// The columns between them.
+    /// Returns the columns between the posts.
     pub(super) fn interior(&self) -> Range<usize> {
         let (columns, cell_mm) = (&self.roof.columns, self.raster.cell_mm().0);
         let (least, most) = ((END_MM / cell_mm).ceil() as usize, cells(END_MAX_MM, cell_mm));
         let depth = |side| least + (least..most).take_while(|depth| self.is_at(side, *depth)).count();
-        // The last column that has come is no end unless it shows one.
+        // The last column received may be mid-container, so only trim if the end or its post is visible.
         let right = self.roof.ends_seen[1] || (0..least).any(|depth| self.is_at(Side::Right, depth));
         columns.start + depth(Side::Left)..columns.end - if right { depth(Side::Right) } else { 0 }
     }
 }
 
-/// The end whose frame is clearly the lighter one.
+/// Returns the front end, if its frame is clearly lighter than the other end, which has the doors.
 pub(super) fn away_from_doors(raster: &Raster, body: &Body) -> Option<Side> {
     let depth = cells(END_MAX_MM, raster.cell_mm().0);
     let mass = |side| -> Option<f32> {
@@ -121,14 +123,14 @@ pub(super) fn away_from_doors(raster: &Raster, body: &Body) -> Option<Side> {
     clear.then_some(if left < right { Side::Left } else { Side::Right })
 }
 
-/// The areal mass of what reaches the roof, so many columns in from an end, g/cm².
+/// Returns the areal mass just below the roof, `depth` columns from an end, in g/cm².
 pub(super) fn headroom(raster: &Raster, body: &Body, side: Side, depth: usize) -> Option<f32> {
     let column = inward(&body.columns, side, depth);
     let rows = 0..(HEADROOM_SHARE * body.rows as f64) as usize;
     quantile(rows.filter_map(|row| body.frame.areal(raster, column, row)), 0.4)
 }
 
-/// The column that is so many in from an end.
+/// Returns the column that is `depth` columns inside an end.
 pub(super) fn inward(columns: &Range<usize>, side: Side, depth: usize) -> usize {
     match side {
         Side::Left => columns.start + depth,

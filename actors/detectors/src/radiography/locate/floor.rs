@@ -1,60 +1,61 @@
-//! The floor of a container: the last row that shows load and nothing of the floor's steel and timber.
+//! Locates a container's floor: the last row that shows cargo without any of the floor's steel and timber.
 //!
-//! A fan beam spreads the floor into a band, from its far edge to its near one. The load ends at the upper edge of that band.
+//! A fan beam projects the floor as a band between its far and near edges. The load region ends at the top of that
+//! band.
 
 use std::ops::{Range, RangeInclusive};
 
 use super::roof::Skyline;
 use super::{AIR_MAX, Body, Frame, Raster, View, cells, quantile, sampled};
 
-/// A container is at least this high inside, millimetres.
+/// The minimum interior height of a container.
 const HEIGHT_MIN_MM: f64 = 1_200.0;
-/// The lightest columns are this share of them; where they are air, the vehicle has ended.
+/// Each row is summarised by this low quantile. The vehicle's underside is the first row where the quantile is air.
 const LIGHTEST: f32 = 0.1;
 /// The deck of a chassis lies at least this share of the way from the roof to the underside of the vehicle.
 const DECK_SHARE_MIN: f64 = 0.7;
-/// The deck is seen beside the box between these distances from its end, millimetres.
+/// The range of distances beyond a container's end in which the deck is measured.
 const BESIDE_MM: (f64, f64) = (150.0, 600.0);
-/// A rail is heavier than the rows above and below it by this much, g/cm².
+/// A rail's minimum areal mass in excess of the rows above and below, in g/cm².
 const RAIL_MIN: f32 = 2.0;
-/// The floor lies between these shares of the way from the roof to the deck: at 0.92 by ISO 668 in a parallel beam, and higher
-/// in a fan beam. Where the view of it is free, it is also believed from the third on.
+/// The expected floor position, as fractions of the distance from roof to deck. ISO 668 gives 0.92 in a parallel beam,
+/// and a fan beam moves it towards the roof. An unobstructed edge is accepted from `VISIBLE_FLOOR_SHARE_MIN`.
 const FLOOR_SHARES: (f64, f64) = (0.85, 0.94);
 const FREE_FLOOR_SHARE_MIN: f64 = 0.78;
-/// The same for the far wall, from above.
+/// Like `FLOOR_SHARES`, for the far wall in a top view.
 const WALL_SHARES: (f64, f64) = (0.88, 0.95);
-/// The view is free behind less than this, g/cm².
+/// A row counts as unobstructed below this areal mass, in g/cm².
 const FREE_MAX: f32 = 12.0;
-/// A load has begun to thin out towards the near edge of the floor where less than this share of it is left.
+/// A load thins out towards the floor's near edge. It ends where its mass drops below this fraction.
 const THINNED: f32 = 0.8;
-/// The floor adds at least this much within two rows, g/cm², and this share of what lies above it.
+/// A floor edge rises within two rows by at least this mass in g/cm², plus `STEP_SHARE` times the mass above it.
 const STEP_MIN: f32 = 4.0;
 const STEP_SHARE: f32 = 0.1;
-/// A light floor may take this height to add as much, millimetres.
+/// A light floor may spread the same rise over this height.
 const RAMP_MM: f64 = 120.0;
-/// Behind more than this, g/cm², no step is trusted.
+/// Steps behind more than this mass in g/cm² are unreliable and ignored.
 const VISIBLE_MAX: f32 = 110.0;
-/// The stated rows may be this far off, millimetres, and include that much of the band that a fan beam makes of the floor.
+/// Tolerance for the rows reported by the scanner. They may also include up to `BAND_MM` of the floor band.
 const STATED_OFF_MM: f64 = 90.0;
 const BAND_MM: f64 = 330.0;
-/// That band is lighter than this, g/cm². Anything heavier is a low load.
+/// The maximum mass of the floor band, in g/cm². Anything heavier is a low load.
 const BAND_MAX: f32 = 70.0;
-/// The edge of a floor is complete at most this far below that of another box on the chassis, millimetres.
+/// How far a floor edge may end below the floor of the other container on the chassis.
 const TWIN_OFF_MM: f64 = 90.0;
 
-/// How the floor is known.
+/// How the floor's position was determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::radiography) enum Floor {
-    /// The scanner states it, and the image does not contradict that.
+    /// Reported by the scanner, and consistent with the image.
     Stated,
-    /// Its edge is visible.
+    /// Detected from the floor's edge in the image.
     Seen,
-    /// The load hides it, and it is estimated from the chassis.
+    /// Estimated from the chassis, because the load hides the floor.
     Estimated,
 }
 
-/// The rows from the first of the frame to the floor; none if what is under the roof is too low for a container.
-/// `carried` are the columns of all boxes on the chassis.
+/// Returns the number of rows from the top of `frame` to the floor, or `None` if the space is too low for a container.
+/// `combined_columns` spans all containers on the chassis.
 pub(super) fn find(
     raster: &Raster,
     skyline: &Skyline,
@@ -83,7 +84,7 @@ pub(super) fn find(
     let (lowest, shares) = match view {
         View::Above => (underside, WALL_SHARES),
         View::Side => {
-            // Each of these can mislead: a headboard, the frame of the tractor, a layer of pallets.
+            // Take the median, since any one estimate may be a headboard, the tractor's frame or a layer of pallets.
             let mut found = beside;
             found.extend(decks.clone().find(|row| profile.has_rail(*row)));
             found.sort_unstable();
@@ -95,7 +96,7 @@ pub(super) fn find(
         View::Side => share(FREE_FLOOR_SHARE_MIN, lowest),
         View::Above => *usual.start(),
     };
-    // Behind goods a step may be their next tier, a layer of pallets or the deck.
+    // Only search unobstructed rows. Behind goods, a step may be another tier, a layer of pallets or the deck.
     let mut free = (first..=lowest).take_while(|row| profile.is_free_above(*row));
     let edge = |row| {
         profile
@@ -109,7 +110,8 @@ pub(super) fn find(
     })
 }
 
-/// Two boxes stand on one deck. If the floor of one is only estimated, and a free edge shows at the level of the other's, that is it.
+/// Refines an estimated floor using the detected floor of `twin`, which shares the deck. Accepts an unobstructed edge
+/// at the same level.
 pub(super) fn level_with_twin(raster: &Raster, body: &mut Body, twin: &Body) {
     if (body.floor, twin.floor) != (Floor::Estimated, Floor::Seen) {
         return;
@@ -127,13 +129,13 @@ pub(super) fn level_with_twin(raster: &Raster, body: &mut Body, twin: &Body) {
     }
 }
 
-/// The last stated row in the frame, halfway along the box.
+/// Converts the scanner's reported floor row to frame coordinates at the container's midpoint.
 fn stated_floor(raster: &Raster, frame: Frame, columns: &Range<usize>) -> Option<usize> {
     let top = frame.in_image(columns.start.midpoint(columns.end) as f64, 0.0).1;
     Some((raster.stated_rows()?.end as f64 - top).round() as usize)
 }
 
-/// The rows of the frame at which the chassis begins beyond each end of the box, if they are among the plausible ones.
+/// Returns the frame row of the chassis deck beyond each end, omitting rows outside `plausible`.
 fn decks_beside(
     raster: &Raster,
     skyline: &Skyline,
@@ -157,12 +159,12 @@ fn decks_beside(
         .collect()
 }
 
-/// The rows of a box from the roof to the underside of the vehicle.
+/// A container's vertical mass profile, from the roof to the vehicle's underside.
 struct Profile<'a> {
     raster: &'a Raster,
     frame: Frame,
     columns: &'a Range<usize>,
-    /// The areal mass of the lightest columns in each row, g/cm².
+    /// The `PROFILE_QUANTILE` of each row's areal mass, in g/cm².
     lightest: Vec<f32>,
 }
 
@@ -172,7 +174,7 @@ impl<'a> Profile<'a> {
         let mut lightest: Vec<f32> = Vec::new();
         for row in 0..bottom.round() as usize {
             let along = sampled(columns).filter_map(|column| frame.areal(raster, column, row));
-            // Rows that were lost are like the last one before them.
+            // Lost rows repeat the previous value.
             let light = quantile(along, LIGHTEST)
                 .or(lightest.last().copied())
                 .unwrap_or(AIR_MAX);
@@ -189,7 +191,7 @@ impl<'a> Profile<'a> {
         }
     }
 
-    /// The change over the two rows up to this one, in units of the least step.
+    /// Returns the increase from `row - 2` to `row`, relative to the minimum floor step.
     fn rise(&self, row: usize) -> Option<f32> {
         let above = *self
             .lightest
@@ -198,14 +200,15 @@ impl<'a> Profile<'a> {
         Some((self.lightest.get(row)? - above) / (STEP_MIN + STEP_SHARE * above))
     }
 
-    /// The first row of a step that is complete at this one.
+    /// If a step ends at `row`, returns its first row.
     fn step_at(&self, row: usize) -> Option<usize> {
         self.rise(row).filter(|rise| *rise >= 1.0)?;
         let begun = self.rise(row - 1).is_some_and(|rise| rise >= 0.25);
         Some(row - usize::from(begun) - usize::from(!self.frame.is_level()))
     }
 
-    /// The middle row of a gentle rise that is complete at this one, to a band that is too light for a load on top of a floor.
+    /// If a gradual rise ends at `row`, returns its middle row. The band below must be too light to be a load on a
+    /// floor.
     fn ramp_at(&self, row: usize) -> Option<usize> {
         let rows = cells(RAMP_MM, self.raster.cell_mm().1);
         let (above, band) = (
@@ -216,22 +219,22 @@ impl<'a> Profile<'a> {
         band.iter().all(|areal| light.contains(areal)).then_some(row - rows / 2)
     }
 
-    /// The edge of the floor, if it is visible near the stated row.
+    /// Returns the floor's edge if it is visible near the reported row.
     ///
-    /// A low, flat load makes the same step as a floor. So the stated row gives way by more than a little only to a band that
-    /// is light enough for a floor, with a chassis under it.
+    /// A low, flat load produces the same step as a floor. A large correction is therefore only made if the band is
+    /// light enough to be a floor and has a chassis below it.
     fn step_near(&self, stated: usize) -> Option<usize> {
         let [off, band] = [STATED_OFF_MM, BAND_MM].map(|mm| cells(mm, self.raster.cell_mm().1));
         let first = if self.lightest.len() > stated + 2 * off {
             let light = (1..=band).take_while(|up| self.lightest[stated.saturating_sub(*up)] < BAND_MAX);
             stated.saturating_sub(light.count().max(off))
         } else if self.lightest.len() > stated + 1 {
-            // Without a chassis, what is under the stated row is the floor.
+            // Without a chassis, the rows below the reported row are the floor itself.
             return None;
         } else {
             stated.saturating_sub(off)
         };
-        // A step further down counts only if nothing else changes on the way to it.
+        // Below the reported row, stop searching at the first significant drop or unreadable row.
         let passable = |row: &usize| *row < stated || self.rise(*row).is_some_and(|rise| rise > -1.0);
         let rows = (first..=stated + 2 * off).take_while(passable);
         rows.filter(|row| row + off >= stated || self.is_free_above(*row))
@@ -244,7 +247,7 @@ impl<'a> Profile<'a> {
             .is_some_and(|above| *above < FREE_MAX)
     }
 
-    /// The first of these rows at which the load thins out, or the floor adds to it; else the last.
+    /// Returns the first row where the load thins out or the floor adds mass, defaulting to the last of `rows`.
     fn end_of_load(&self, rows: RangeInclusive<usize>) -> usize {
         let load = |row| {
             quantile(
@@ -260,7 +263,7 @@ impl<'a> Profile<'a> {
             .unwrap_or(last)
     }
 
-    /// Whether a thin, heavy line runs along most of the box in this row.
+    /// Returns whether `row` has a thin, dense line along most of the container.
     fn has_rail(&self, row: usize) -> bool {
         let contrast = |column| {
             let at = |row| self.frame.areal(self.raster, column, row);

@@ -1,12 +1,14 @@
 //! Finds the container in an image of a whole vehicle.
 //!
-//! 1. **Roof** (`roof`). The upper edge of the silhouette is traced. A container is a long, straight run of it, which gives its
-//!    ends and its tilt. A cab is too short, and a chassis too low.
-//! 2. **Floor** (`floor`). It is where even the lightest columns turn dark; under a dense load it is estimated from the chassis.
-//! 3. **Ends** (`ends`, `reefer`, `bulkhead`). Corner posts and doors are taken off, and a refrigeration unit is looked for behind them.
+//! 1. **Roof** (`roof`). Traces the upper edge of the vehicle's silhouette. A long, straight segment is a container's
+//!    roof, and gives its ends and tilt. A cab is too short to qualify, and a chassis too low.
+//! 2. **Floor** (`floor`). Finds the row where even the lightest columns turn dark. Under a dense load, estimates it
+//!    from the chassis.
+//! 3. **Ends** (`ends`, `reefer`, `bulkhead`). Trims the corner posts and doors, and searches for a refrigeration unit
+//!    behind them.
 //!
-//! The declaration plays no part in this. The rows that a scanner states are a hint for the floor. Sizes in millimetres are
-//! loose limits, so that the pixel size need only be roughly right.
+//! The declaration is not used. The rows reported by the scanner are only a hint for the floor. Limits in millimetres
+//! are loose, so the pixel size only needs to be roughly right.
 
 mod bulkhead;
 mod ends;
@@ -26,39 +28,40 @@ use super::raster::Raster;
 use ends::Posts;
 use roof::{Roof, Skyline};
 
-/// Less than this is air, g/cm²: a third of the walls.
+/// Areal mass below this value in g/cm² counts as air. It is a third of the walls' mass.
 const AIR_MAX: f32 = 1.0;
-/// A container is at least this long, millimetres: a 10-foot box is longer, the roof of a cab is not.
+/// The minimum container length: shorter than a 10-foot container, but longer than a cab's roof.
 const LENGTH_MIN_MM: f64 = 2_700.0;
-/// A roof of this share of the length of the longest is a second box.
+/// A roof with at least this fraction of the longest roof's length is a second container (a twin).
 const TWIN_SHARE_MIN: f64 = 0.7;
-/// The roofs of two boxes differ in height by at most this, millimetres: a high cube is 305 more.
+/// The maximum height difference between twin roofs. A high cube is 305 mm taller than a standard container.
 const TWIN_STEP_MM: f64 = 400.0;
-/// A cab is at least this long, millimetres.
+/// The minimum length of a cab.
 const CAB_MIN_MM: f64 = 900.0;
 /// Profiles along the container are taken from about this many columns.
 const SAMPLED_COLUMNS: usize = 96;
 
-/// An end of the image or of a box.
+/// An end of the image or of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Side {
     Left,
     Right,
 }
 
-/// Coordinates in which a box is level and upright: columns as in the image at the roof, rows down from the roof.
+/// A coordinate system in which a container is level and upright. Columns match the image's at roof height, and rows
+/// count down from the roof.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Frame {
-    /// The row of the image at which the first row begins in column 0.
+    /// The image row of the frame's origin.
     top: f64,
-    /// Rows that the roof falls in each column.
+    /// The roof's downward slope, in rows per column.
     slope: f64,
-    /// Columns that the ends move to the right in each row.
+    /// The rightward shift of the ends, in columns per row.
     lean: f64,
 }
 
 impl Frame {
-    /// The frame that begins at this row of the image.
+    /// Returns an untilted frame that starts at image row `top`.
     pub(super) fn level(top: usize) -> Self {
         Self {
             top: top as f64,
@@ -71,13 +74,13 @@ impl Frame {
         self.slope == 0.0
     }
 
-    /// Column and row in the image of a position in the frame.
+    /// Converts frame coordinates to an image `(column, row)`.
     #[inline]
     pub(super) fn in_image(&self, column: f64, row: f64) -> (f64, f64) {
         (column + self.lean * row, self.top + self.slope * column + row)
     }
 
-    /// Areal mass of the cell of the image that is nearest to a cell of the frame.
+    /// Samples the areal mass at frame coordinates, using the nearest image cell.
     #[inline]
     fn areal(&self, raster: &Raster, column: usize, row: usize) -> Option<f32> {
         let (x, y) = self.in_image(column as f64, row as f64);
@@ -87,7 +90,7 @@ impl Frame {
         raster.areal((x + 0.5) as usize, (y + 0.5) as usize)
     }
 
-    /// The same frame, beginning so many rows further down.
+    /// Returns the frame shifted down by `rows`.
     fn lowered(self, rows: usize) -> Self {
         Self {
             top: self.top + rows as f64,
@@ -96,40 +99,40 @@ impl Frame {
     }
 }
 
-/// One container in the image, in cells.
+/// The geometry of one located container, in cells.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Body {
-    /// Its rows begin under the roof.
+    /// Row 0 is just below the roof.
     pub(super) frame: Frame,
-    /// From end to end.
+    /// The container's full length.
     pub(super) columns: Range<usize>,
-    /// Without corner posts and doors.
+    /// `columns` without the corner posts and doors.
     pub(super) interior: Range<usize>,
-    /// Both ends were seen, so that its length is known.
+    /// Whether both ends are visible, so the length is known.
     pub(super) whole: bool,
-    /// Its left end, and its right one, shows a corner post.
+    /// Whether a corner post is visible at the left and right ends.
     pub(super) posts: [bool; 2],
-    /// Rows of the roof, above the frame.
+    /// The roof's thickness. These rows lie above `frame`.
     pub(super) roof_rows: usize,
-    /// Rows from under the roof to the floor.
+    /// The interior height, from below the roof to the floor.
     pub(super) rows: usize,
     pub(super) floor: Floor,
 }
 
-/// What was found in an image.
+/// The containers, cab and refrigeration unit located in an image.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Vehicle {
-    /// One or two, from left to right.
+    /// One or two containers, from left to right.
     pub(super) bodies: Vec<Body>,
-    /// What could be a refrigeration unit, at an outer end.
+    /// A possible refrigeration unit at one of the outer ends.
     pub(super) unit: Option<Unit>,
-    /// The end with the cab, or else the one away from the doors; none if neither shows.
+    /// The end with the cab, or else the end opposite the doors. `None` if neither is visible.
     pub(super) front: Option<Side>,
     cab: Option<Side>,
 }
 
 impl Vehicle {
-    /// Finds the vehicle; none if the image shows no container.
+    /// Locates the vehicle. Returns `None` if the image shows no container.
     pub(super) fn locate(raster: &Raster, view: View) -> Option<Self> {
         let skyline = Skyline::trace(raster);
         let mut roofs = skyline.roofs(raster);
@@ -140,7 +143,7 @@ impl Vehicle {
                 || (view == View::Side && is_short_twin(roof, &longest, raster, &skyline))
         });
         roofs.truncate(2);
-        // From above, goods against the wall look like castings, so only air parts two boxes.
+        // In a top view, goods against the wall resemble corner castings, so containers are only split at an air gap.
         if view == View::Side
             && let [roof] = roofs.as_slice()
             && let Some(twins) = roof.split_at_joint(raster)
@@ -164,7 +167,7 @@ impl Vehicle {
         Self::carrying(bodies, cab, raster, view)
     }
 
-    /// The same vehicle with one of its boxes only.
+    /// Returns this vehicle with `body` as its only container.
     pub(super) fn with_only(&self, body: &Body, raster: &Raster, view: View) -> Option<Self> {
         Self::carrying(vec![body.clone()], self.cab, raster, view)
     }
@@ -185,8 +188,8 @@ impl Vehicle {
     }
 }
 
-/// A truck that changes its speed, or the edge of the image, makes one of two boxes look short. Unlike a cab, it is as high as the other
-/// one, and has a corner post at each end that shows.
+/// Returns whether `roof` is a second container, shortened by a speed change or the image's edge. Unlike a cab, it must
+/// match the height of `other` and have a corner post at each visible end.
 fn is_short_twin(roof: &Roof, other: &Roof, raster: &Raster, skyline: &Skyline) -> bool {
     let facing = if roof.columns.start < other.columns.start {
         roof.columns.end
@@ -201,7 +204,7 @@ fn is_short_twin(roof: &Roof, other: &Roof, raster: &Raster, skyline: &Skyline) 
 
 impl Body {
     fn under(roof: &Roof, carried: &Range<usize>, raster: &Raster, skyline: &Skyline, view: View) -> Option<Self> {
-        // Without air anywhere around it, only the scanner can say that this is a container.
+        // A shape with no air around it only counts as a container if the scanner reports container rows.
         if !roof.has_air_above() && !roof.ends_seen.contains(&true) && raster.stated_rows().is_none() {
             return None;
         }
@@ -214,14 +217,14 @@ impl Body {
         };
         let ends = Posts::of(raster, frame, roof, rows)?;
         let posts = ends.at_ends();
-        // An image that was cut and then padded with white seems to have air beyond the cut, but has no post there and no chassis.
+        // A cropped image padded with white appears to have air beyond the cut, but has no post or chassis there.
         let beyond = [
             0..roof.columns.start.saturating_sub(1),
             roof.columns.end + 1..raster.columns(),
         ];
         let padded =
             |end: usize| view == View::Side && !posts[end] && posts[1 - end] && skyline.is_blank(beyond[end].clone());
-        // The beam may come on just as the first post reaches it.
+        // The beam may switch on just as the first post reaches it.
         let flush = view == View::Side
             && roof.ends_seen == [false, true]
             && posts == [true; 2]
@@ -239,19 +242,19 @@ impl Body {
     }
 }
 
-/// Some of these columns, evenly spread.
+/// Returns an evenly spaced subset of `columns`.
 fn sampled(columns: &Range<usize>) -> impl Iterator<Item = usize> + Clone + use<> {
     columns.clone().step_by((columns.len() / SAMPLED_COLUMNS).max(1))
 }
 
-/// The value that this share of them is below; none of nothing.
+/// Returns the quantile at `fraction`, or `None` if there are no values.
 fn quantile(values: impl Iterator<Item = f32>, share: f32) -> Option<f32> {
     let mut values: Vec<f32> = values.collect();
     let at = (values.len().checked_sub(1)? as f32 * share).round() as usize;
     Some(*values.select_nth_unstable_by(at, f32::total_cmp).1)
 }
 
-/// So many cells of this size come nearest to a length, and at least one.
+/// Converts a length to the nearest number of cells, with a minimum of 1.
 fn cells(length_mm: f64, cell_mm: f64) -> usize {
     ((length_mm / cell_mm).round() as usize).max(1)
 }

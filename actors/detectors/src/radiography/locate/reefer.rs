@@ -1,62 +1,63 @@
-//! The refrigeration unit: machinery that fills one end of a box up to its roof, with a bulkhead behind it.
+//! Locates the refrigeration unit: machinery that fills one end of a container up to the roof, with a bulkhead behind
+//! it.
 
 use std::ops::Range;
 
 use super::ends::{END_MM, headroom, inward};
 use super::{Body, Bulkhead, Raster, Side, View, cells, quantile};
 
-/// A unit surely fills these distances from the end, its bulkhead stands within these, and those are load, millimetres.
+/// Distance ranges from the container's end: the core that any unit fills, the possible bulkhead positions, and the
+/// cargo space.
 const CORE_MM: (f64, f64) = (200.0, 400.0);
 const BULKHEAD_MM: (f64, f64) = (400.0, 850.0);
 const BEHIND_MM: (f64, f64) = (900.0, 1_800.0);
-/// A fan motor lies within these, and is at least so many times as heavy as what is around it.
+/// A fan motor's distance range from the end, followed by its minimum mass relative to its surroundings.
 const MOTOR_MM: (f64, f64) = (120.0, 450.0);
 const SPOT_MIN: f32 = 1.25;
-/// The depth of a unit whose bulkhead is not seen, millimetres.
+/// The assumed depth of a unit whose bulkhead is not visible.
 const USUAL_MM: f64 = 560.0;
-/// Under the roof a bulkhead is heavier than what is behind it by at least this much, g/cm². With the second it is no gusset of a
-/// dry box.
+/// A bulkhead's minimum excess over the cargo space just below the roof, in g/cm². An excess of `BULKHEAD_EVIDENT`
+/// rules out a dry container's gusset.
 const BULKHEAD_MIN: f32 = 2.5;
 const BULKHEAD_EVIDENT: f32 = 5.0;
-/// From above the beam runs along all of a bulkhead, which adds at least this much, g/cm².
+/// A bulkhead's minimum excess in a top view, where the beam traverses its full height, in g/cm².
 const BULKHEAD_ABOVE: f32 = 15.0;
-/// A bulkhead is at most this thick in the image, millimetres.
 const THIN_MM: f64 = 130.0;
-/// Machinery is mostly air: its median areal mass is within these limits, g/cm². Goods behind a false wall are heavier.
+/// The range of median areal mass for machinery, which is mostly air, in g/cm². Goods behind a false wall are heavier.
 const MACHINERY: std::ops::RangeInclusive<f32> = 12.0..=60.0;
-/// It is uneven from top to bottom: its heavy rows are at least this many times as heavy as its light ones.
+/// Machinery is vertically uneven: the mass ratio of its heavy rows to its light rows is at least this value.
 const UNEVEN_MIN: f32 = 1.8;
-/// From above, where a stack of mixed goods looks much the same, it takes this to be evident.
+/// The ratio needed to accept an undeclared unit in a top view, where a stack of mixed goods looks similar.
 const UNEVEN_EVIDENT: f32 = 3.5;
-/// Between two ends, a bulkhead behind machinery counts so many times. No more, because packets can hide the machinery.
+/// Score multiplier for an end with visible machinery. It is small because packets can hide the machinery.
 const MACHINERY_COUNTS: f32 = 2.0;
 
-/// What could be a refrigeration unit.
+/// A possible refrigeration unit.
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::radiography) struct Unit {
     pub(in crate::radiography) side: Side,
-    /// From behind the corner post to behind the bulkhead.
+    /// The columns from just past the corner post to just past the bulkhead.
     pub(in crate::radiography) columns: Range<usize>,
-    /// It is taken for a refrigeration unit even if none is declared.
+    /// Whether the evidence is strong enough to accept the unit even if no reefer is declared.
     pub(in crate::radiography) evident: bool,
-    /// None if it does not show clearly enough to search the air duct.
+    /// `None` if the bulkhead is not clear enough to search the air duct.
     pub(in crate::radiography) bulkhead: Option<Bulkhead>,
 }
 
-/// What an end of a box shows of a unit.
+/// A candidate unit at one end of a container.
 struct Sighting {
     unit: Unit,
-    /// How far it stands out, g/cm².
+    /// The candidate's contrast, in g/cm².
     excess: f32,
 }
 
 impl Unit {
-    /// The likeliest unit at the outer ends of these boxes.
+    /// Returns the most likely unit at the containers' outer ends.
     pub(super) fn find(raster: &Raster, [left, right]: [&Body; 2], cab: Option<Side>, view: View) -> Option<Self> {
         let rough = Self::by_headroom(raster, [left, right], cab, view);
         let ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| End { raster, body, side });
         let bulkheads = ends.iter().filter(|end| {
-            // A closer look takes time.
+            // The fine search is slow, so only run it at plausible ends.
             view == View::Side && (rough.as_ref().is_some_and(|unit| unit.side == end.side) || end.has_a_spot())
         });
         let bulkheads = bulkheads.filter_map(|end| {
@@ -87,7 +88,7 @@ impl Unit {
                 // The front passes the beam first.
                 View::Above => (side == cab.unwrap_or(Side::Left)).then(|| end.seen_from_above())?,
             }?;
-            // The gusset behind the doors stands out as much as a bulkhead, but has no machinery before it.
+            // The gusset behind the doors has as much contrast as a bulkhead, but no machinery next to it.
             let weight = if end.shows_machinery() { MACHINERY_COUNTS } else { 1.0 };
             Some((
                 (sighting.unit.evident, !end.is_bare()),
@@ -99,7 +100,7 @@ impl Unit {
         best.map(|(_, _, unit)| unit)
     }
 
-    /// Where a unit that does not show would be: at the front, unless only that end is bare.
+    /// Returns the assumed position of an undetected unit: the front, unless only the front is too light for machinery.
     pub(super) fn presumed(raster: &Raster, [left, right]: [&Body; 2], front: Side) -> Self {
         let mut ends = [(Side::Left, left), (Side::Right, right)].map(|(side, body)| End { raster, body, side });
         if front == Side::Right {
@@ -109,7 +110,7 @@ impl Unit {
     }
 }
 
-/// One end of a box. Depths are columns in from it.
+/// One end of a container. Depths are measured inwards from it, in columns.
 struct End<'a> {
     raster: &'a Raster,
     body: &'a Body,
@@ -127,7 +128,7 @@ impl End<'_> {
             .map_while(|depth| Some(top(depth)? - load))
             .collect();
         let excess = profile.iter().copied().reduce(f32::max)?;
-        // What goes on beyond the deepest unit is load.
+        // Mass that extends past the maximum unit depth is cargo.
         let last = profile
             .iter()
             .rposition(|here| *here > excess / 3.0)
@@ -140,7 +141,7 @@ impl End<'_> {
                 excess,
             });
         };
-        // A load that is taken for a bulkhead is as thick as a carton, and a bulkhead is not.
+        // A real bulkhead is thin, whereas cargo that resembles one is as thick as a carton.
         let thick = profile.iter().filter(|here| **here > excess / 2.0).count();
         let thin = thick <= cells(THIN_MM, self.raster.cell_mm().0);
         let bulkhead = self.depths(BULKHEAD_MM).start + last;
@@ -150,7 +151,8 @@ impl End<'_> {
         })
     }
 
-    /// From above there is no headroom. The bulkhead is the first thing behind machinery that reaches from wall to wall.
+    /// A top view shows no headroom, so the bulkhead is detected as the first wall-to-wall structure behind the
+    /// machinery.
     fn seen_from_above(&self) -> Option<Sighting> {
         let rows = self.body.rows;
         let across = |depth| {
@@ -170,7 +172,7 @@ impl End<'_> {
         })
     }
 
-    /// Whether anything in the upper half could be the motor of a fan.
+    /// Returns whether the upper half has a dense spot that could be a fan motor.
     fn has_a_spot(&self) -> bool {
         let (beside, above) = (
             cells(90.0, self.raster.cell_mm().0),
@@ -190,7 +192,7 @@ impl End<'_> {
             .any(|depth| (above..self.body.rows / 2).any(|row| is_spot(depth, row)))
     }
 
-    /// Lighter than any machinery.
+    /// Returns whether this end is too light to contain machinery.
     fn is_bare(&self) -> bool {
         let cells = self
             .depths(CORE_MM)
@@ -199,7 +201,8 @@ impl End<'_> {
             .is_some_and(|median| median < *MACHINERY.start())
     }
 
-    /// From the side. The top rows of a fan beam cross only a corner of the box.
+    /// Checks for machinery in a side view. Skips the top rows, where a fan beam only crosses a corner of the
+    /// container.
     fn shows_machinery(&self) -> bool {
         self.is_like_machinery(self.body.rows / 4..self.body.rows, UNEVEN_MIN)
     }
@@ -222,10 +225,10 @@ impl End<'_> {
         }
     }
 
-    /// The unit whose bulkhead is at this depth, or at the usual one.
+    /// Builds a unit with its bulkhead at the given depth, or at the default depth.
     fn unit(&self, bulkhead: Option<usize>, evident: bool) -> Unit {
         let cell_mm = self.raster.cell_mm().0;
-        // One column more, which the bulkhead may be partly in.
+        // Include one extra column, since the bulkhead may straddle two.
         let depth = bulkhead.unwrap_or(cells(USUAL_MM, cell_mm)) + 2;
         let (post, Range { start, end }) = ((END_MM / cell_mm).ceil() as usize, self.body.columns.clone());
         Unit {

@@ -1,41 +1,44 @@
-//! The upper edge of the silhouette, and the straight runs of it that are roofs.
+//! Traces the upper edge of the vehicle's silhouette (the skyline), and finds container roofs as its straight segments.
 
 use std::ops::Range;
 
 use super::{AIR_MAX, Frame, LENGTH_MIN_MM, Raster, cells, quantile, sampled};
 
-/// The silhouette begins where so many cells in a row are not air.
+/// The silhouette starts at the first vertical run of this many non-air cells.
 const SOLID_ROWS: usize = 3;
-/// What begins within this share of the way from the highest roof to the bottom of the image is tall.
+/// A column is tall if its top is within this fraction of the distance from the highest roof to the bottom of the
+/// image.
 const TALL_SHARE: f32 = 0.35;
-/// A roof stays this close to its line, in rows: it sags, and corner castings stand proud of it.
+/// A roof's maximum deviation from a straight line. Allows for sag and protruding corner castings.
 const STRAIGHT_ROWS: f64 = 2.2;
-/// The steepest roof, in rows for each column.
+/// The maximum roof slope, in rows per column.
 const SLOPE_MAX: f64 = 0.12;
-/// Lines are tried through each pair of about this many points.
+/// About this many points are sampled, and each pair defines a candidate line.
 const TRIAL_POINTS: usize = 12;
-/// A roof continues across a dent of this length, millimetres.
+/// Dents up to this length do not interrupt a roof.
 const DENT_MM: f64 = 150.0;
-/// The roof with its rail is at most this thick, millimetres, and heavier than what is under it by this much, g/cm².
+/// The maximum thickness of the roof and its rail, followed by their minimum excess over the rows below, in g/cm².
 const THICKNESS_MAX_MM: f64 = 180.0;
 const RAIL_MIN: f32 = 1.0;
-/// Two boxes are together at least this long, millimetres, and meet within this share of their length from the middle.
+/// The minimum combined length of two containers. Their joint must be within `JOINT_OFF_CENTRE` times their length from
+/// the middle.
 const TWINS_MIN_MM: f64 = 7_500.0;
 const JOINT_OFF_CENTRE: f64 = 0.05;
-/// Corner castings are this many times as heavy as the roof rail; the gap between them is lighter by as much.
+/// Corner castings are heavier than the roof rail by this factor, and the gap between them is lighter by the same
+/// factor.
 const CASTING_RATIO: f32 = 2.2;
-/// The castings of two boxes and the gap between them are this long together, millimetres.
+/// The combined length of two adjacent castings and the gap between them.
 const JOINT_MM: std::ops::RangeInclusive<f64> = 150.0..=800.0;
 
-/// With the beam off, a column is as black as this much goods from top to bottom, g/cm².
+/// The beam was off if every cell in a column appears to exceed this mass, in g/cm².
 const BEAM_OFF: f32 = 90.0;
 
-/// Where the silhouette begins in a column.
+/// The top of the silhouette in one column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Top {
-    /// The column has not come, or the beam was off.
+    /// The column was not received, or the beam was off.
     Missing,
-    /// It is all air.
+    /// The column contains only air.
     Air,
     Row(usize),
 }
@@ -43,17 +46,17 @@ enum Top {
 /// The upper edge of the silhouette.
 pub(super) struct Skyline {
     tops: Vec<Top>,
-    /// What begins at or above this row is tall.
+    /// A column is tall if its top is at or above this row.
     tall_row: usize,
 }
 
 /// A straight run of the skyline.
 #[derive(Debug, Clone)]
 pub(super) struct Roof {
-    /// Its rows begin at the top of the roof.
+    /// Row 0 is the top of the roof.
     pub(super) frame: Frame,
     pub(super) columns: Range<usize>,
-    /// The image goes on beyond its left end, and beyond its right one.
+    /// Whether the image extends beyond the left and right ends.
     pub(super) ends_seen: [bool; 2],
 }
 
@@ -80,7 +83,7 @@ impl Skyline {
         };
         skyline.drop_beam_off(raster, 0..raster.columns());
         skyline.drop_beam_off(raster, (0..raster.columns()).rev());
-        // Aerials and exhaust pipes are higher than any roof, but short.
+        // Skip the highest columns: aerials and exhaust pipes are higher than any roof, but narrow.
         let rows = (0..raster.columns()).filter_map(|column| skyline.row(column));
         let mut rows: Vec<usize> = rows.collect();
         rows.sort_unstable();
@@ -91,8 +94,8 @@ impl Skyline {
         skyline
     }
 
-    /// Scanners record before the beam is on and after it is off. Such a band shows nothing, and neither does the column in which it
-    /// ends. `inwards` are the columns from one edge of the image.
+    /// Marks the black band at one image edge as missing, including its transition column. Scanners record such bands
+    /// while the beam is off. `inwards` iterates over the columns from that edge.
     fn drop_beam_off(&mut self, raster: &Raster, inwards: impl Iterator<Item = usize> + Clone) {
         let is_off = |column: &usize| {
             (0..raster.rows()).all(|row| raster.areal(*column, row).is_none_or(|areal| areal > BEAM_OFF))
@@ -106,7 +109,7 @@ impl Skyline {
         inwards.take(band).for_each(|column| self.tops[column] = Top::Missing);
     }
 
-    /// Whether nothing at all shows in these columns, not even a chassis.
+    /// Returns whether `columns` show nothing, not even a chassis.
     pub(super) fn is_blank(&self, mut columns: Range<usize>) -> bool {
         columns.all(|column| self.row(column).is_none())
     }
@@ -123,7 +126,7 @@ impl Skyline {
         self.row(column).filter(|row| *row <= self.tall_row)
     }
 
-    /// How many of these columns are as tall as a container or a cab.
+    /// Counts the columns that are as tall as a container or cab.
     pub(super) fn tall_columns(&self, columns: Range<usize>) -> usize {
         columns.filter_map(|column| self.tall(column)).count()
     }
@@ -155,7 +158,7 @@ impl Skyline {
         roofs
     }
 
-    /// The longest straight run within tall columns. What stands above it does not interrupt it.
+    /// Returns the longest straight segment in `span`. Objects above the line do not interrupt it.
     fn roof_within(&self, span: &Range<usize>, dent: usize) -> Option<Roof> {
         let line = self.best_line(span)?;
         let (mut longest, mut run, mut below) = (0..0, None::<usize>, 0);
@@ -189,7 +192,7 @@ impl Skyline {
         columns.filter_map(point).collect()
     }
 
-    /// The line through two points that most of the others are close to, refined by least squares.
+    /// Picks the candidate line with the lowest truncated error, and refines it by least squares.
     fn best_line(&self, span: &Range<usize>) -> Option<Frame> {
         let points = self.points(sampled(span));
         let trials: Vec<_> = points.iter().step_by((points.len() / TRIAL_POINTS).max(1)).collect();
@@ -213,7 +216,7 @@ impl Skyline {
         self.fitted(span, scored.min_by(|a, b| a.0.total_cmp(&b.0))?.1)
     }
 
-    /// The least-squares line through the points near a line; level if it falls by less than a row.
+    /// Fits a least-squares line to the points close to `initial`. Snaps to level if the total rise is under one row.
     fn fitted(&self, columns: &Range<usize>, near: Frame) -> Option<Frame> {
         let mut points = self.points(columns.clone());
         points.retain(|(x, y)| (y - near.in_image(*x, 0.0).1).abs() <= STRAIGHT_ROWS);
@@ -226,7 +229,7 @@ impl Skyline {
     }
 }
 
-/// Intercept and slope of the least-squares line; none unless two points differ in x.
+/// Returns the intercept and slope of the least-squares line, or `None` unless at least two x values differ.
 pub(super) fn regression(points: &[(f64, f64)]) -> Option<(f64, f64)> {
     let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
     let (mean_x, mean_y) = (mean(|point| point.0), mean(|point| point.1));
@@ -242,7 +245,7 @@ impl Roof {
         row(self.columns.start).max(row(self.columns.end)) >= 1.0
     }
 
-    /// Rows from the top of the roof to the first that is clear of it and of its rail.
+    /// Returns the thickness of the roof and its rail, in rows.
     pub(super) fn thickness(&self, raster: &Raster) -> usize {
         let of_row = |row| {
             let along = sampled(&self.columns).filter_map(|column| self.frame.areal(raster, column, row));
@@ -257,11 +260,12 @@ impl Roof {
                 .any(|under| profile[*row] > under + RAIL_MIN + 0.1 * under)
         };
         let rows = (0..profile.len()).rfind(is_roof).map_or(0, |row| row + 1);
-        // A tilted edge cuts through cells, and interpolation draws on the row above.
+        // Add a row if the roof is tilted, because its edge cuts through cells and interpolation reads the row above.
         rows + usize::from(!self.frame.is_level())
     }
 
-    /// The two roofs that this one is made of, if corner castings meet in its middle with no air seen between them.
+    /// Splits the roof in two if corner castings meet near its middle. This handles two containers with no visible air
+    /// gap.
     pub(super) fn split_at_joint(&self, raster: &Raster) -> Option<[Self; 2]> {
         let (Range { start, end }, cell_mm) = (self.columns.clone(), raster.cell_mm().0);
         if self.columns.len() < cells(TWINS_MIN_MM, cell_mm) {

@@ -1,4 +1,4 @@
-//! Drawn vehicles in a parallel beam, with pixels of 1 cm, so that every right answer is known to the pixel.
+//! Tests container location on synthetic parallel-beam images with 1 cm pixels, whose geometry is known exactly.
 
 use std::ops::Range;
 
@@ -15,17 +15,17 @@ mod duct;
 
 const COLUMNS: u32 = 1_700;
 const ROWS: u32 = 400;
-/// The first box, of 20 feet: its front and its doors, the rows under its roof, and its floor.
+/// Pixel positions of the first 20-foot container's front, doors, ceiling and floor.
 const FRONT: u32 = 400;
 const DOORS: u32 = FRONT + 606;
 const CEILING: u32 = 60;
 const FLOOR: u32 = CEILING + 239;
 
-/// Rectangles that each let a share of the beam through.
+/// A synthetic image made of rectangles, each with its own transmission.
 #[derive(Clone)]
 struct Drawing {
     parts: Vec<(Range<u32>, Range<u32>, f64)>,
-    /// Rows that everything descends in each column; it is turned about the middle of the first box.
+    /// Downward slope in rows per column. The image is rotated about the first container's centre.
     tilt: f64,
     mirrored: bool,
 }
@@ -39,7 +39,7 @@ impl Drawing {
         }
     }
 
-    /// An empty box on a long chassis.
+    /// An empty container on a long chassis.
     fn truck() -> Self {
         let deck = FLOOR + 16;
         Self::air()
@@ -53,7 +53,7 @@ impl Drawing {
         self
     }
 
-    /// Walls, a roof 8 cm thick, floor, front wall and doors.
+    /// Adds a container: walls, an 8 cm roof, floor, front wall and doors.
     fn with_box(self, front: u32) -> Self {
         let (doors, rows) = (front + 606, CEILING - 8..FLOOR + 16);
         self.with(front..doors, rows.clone(), 0.87)
@@ -67,12 +67,12 @@ impl Drawing {
         self.with(FRONT + 20..DOORS - 20, FLOOR - 120..FLOOR, transmission)
     }
 
-    /// A cab that is higher than the box.
+    /// Adds a cab that is taller than the container.
     fn with_cab(self) -> Self {
         self.with(110..350, 35..FLOOR + 60, 0.5)
     }
 
-    /// Fans, compressor and a bulkhead 56 cm behind the front.
+    /// Adds fans, a compressor and a bulkhead 56 cm behind the front.
     fn with_reefer_unit(self) -> Self {
         self.with(FRONT + 10..FRONT + 50, CEILING..FLOOR, 0.55)
             .with(FRONT + 12..FRONT + 45, FLOOR - 50..FLOOR - 5, 0.1)
@@ -120,7 +120,7 @@ impl Drawing {
     }
 }
 
-/// A finished pass.
+/// An interpreter that has received a whole image, and the manifest to assess it against.
 struct FinishedPass {
     interpreter: RadiographyInterpreter,
     manifest: Manifest,
@@ -157,7 +157,8 @@ impl FinishedPass {
         found.map(|finding| finding.detail.to_string())
     }
 
-    /// The box has these ends, and its rows are inside the true ones by at most so many pixels.
+    /// Asserts that container `index` has the given ends, and that its top and bottom are at most `max_inset` pixels
+    /// inside the true rows.
     #[track_caller]
     fn assert_box(&self, number: usize, ends: Range<u32>, inside: u32) {
         let [(left, top), _, (right, bottom), _] = self.outline().boxes[number];
@@ -345,7 +346,7 @@ fn a_gusset_at_the_doors_does_not_draw_the_reefer_unit_to_that_end() {
 
 #[test]
 fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin() {
-    // Without a deck, only the underside tells the height, and under the second box it hangs low.
+    // Without a deck, the height is estimated from the underside, which is misleadingly low under the second container.
     let twins = Drawing::air()
         .with_box(FRONT)
         .with_box(DOORS + 8)
@@ -357,7 +358,7 @@ fn a_floor_that_the_chassis_does_not_give_away_is_found_at_the_level_of_its_twin
         found.len() == 2 && found.iter().all(|row| row.abs_diff(FLOOR) <= 3),
         "{found:?}"
     );
-    // The top of a low load is not at that level.
+    // The top of a low load must not be mistaken for the floor.
     for (height, transmission) in [(6, 0.3), (6, 0.7), (30, 0.3)] {
         let found = bottoms(
             &twins
@@ -398,7 +399,7 @@ fn goods_behind_a_false_wall_are_load() {
 
 #[test]
 fn places_are_measured_from_the_front_whichever_way_the_truck_points() {
-    // The same region of the vehicle: 0.3 m long, from 1.5 m behind the front of the box.
+    // Each case describes the same region: 0.3 m long, starting 1.5 m behind the container's front.
     for (cab, mirrored, first_pixel) in [(true, false, 549), (true, true, 1_122), (false, true, 1_122)] {
         let truck = if cab {
             Drawing::truck().with_cab()
@@ -515,7 +516,7 @@ fn in_eight_bits_a_load_with_a_trace_of_signal_is_penetrated_and_a_black_one_is_
     };
     let (faint, steady) = (with_grey(|row| u16::from(row % 3 == 0)), with_grey(|_| 1));
     assert_eq!((faint.ability(), faint.load().dark_share), (Ability::Clear, 0.0));
-    // A pixel of 0 stands for half a step, and not for the limit of a 16-bit image.
+    // A zero pixel represents half a grey level, rather than the 16-bit penetration limit.
     let more = faint.load().goods_kg / steady.load().goods_kg;
     assert!((1.05..1.15).contains(&more), "{more}");
     assert_eq!(with_grey(|_| 0).ability(), Ability::Shielded);
@@ -528,7 +529,7 @@ impl FinishedPass {
     }
 }
 
-/// The strips with these columns at one level.
+/// Sets every pixel in `columns` to `level`.
 fn overwritten(mut strips: Vec<ImageStrip>, columns: Range<u32>, level: u16) -> Vec<ImageStrip> {
     for strip in &mut strips {
         let each = (strip.first_column..).zip(strip.energies[0].pixels.chunks_mut(ROWS as usize));

@@ -1,10 +1,10 @@
-//! What a model was trained on, so that it can tell images that are unlike that.
+//! Records the range of a model's training images, to detect out-of-distribution inputs.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
 use crate::radiography::features::{CONDITIONS, Condition, Look};
 
-/// The range of each condition among the training images of one view, thousandths.
+/// The range of each condition over one view's training images, in thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Training {
     least: [i32; CONDITIONS],
@@ -12,7 +12,7 @@ pub(super) struct Training {
 }
 
 impl Training {
-    /// Of no images the ranges are empty, and every image is unlike them.
+    /// Computes the ranges. If `images` is empty, every image is out of range.
     pub(crate) fn of<'a>(looks: impl IntoIterator<Item = &'a Look>) -> Self {
         let mut training = Self {
             least: [i32::MAX; CONDITIONS],
@@ -27,17 +27,17 @@ impl Training {
         training
     }
 
-    /// With room for what a few dozen scans of a site do not show: the next scan lies outside the range of 30 in one case of 15,
-    /// for each condition. Grey depth gets none.
+    /// Widens all ranges except bit depth, since a site may have only a few dozen scans. For each condition, about 1 in
+    /// 15 new scans falls outside the range of 30 training scans.
     pub(crate) fn widened(mut self) -> Self {
         for (at, condition) in Condition::ALL.into_iter().enumerate() {
             let (below, above) = match condition {
                 Condition::Depth => (1.0, 1.0),
                 Condition::Pitch => (0.7, 1.4),
-                // Less of these makes the search easier.
+                // Lower values only make the search easier, so there is no lower bound.
                 Condition::Thickness => (0.0, 1.5),
                 Condition::Misfit => (0.0, 3.0),
-                // What is black holds no candidates, and counts against the view in any case.
+                // Black areas yield no candidates, and already lower the reported ability.
                 Condition::Dark => (0.0, f64::INFINITY),
             };
             self.least[at] = (f64::from(self.least[at]) * below) as i32;
@@ -46,7 +46,7 @@ impl Training {
         self
     }
 
-    /// The first way in which an image is unlike the training images, in words.
+    /// Describes the first condition that is outside its range, if any.
     pub(crate) fn unlike(&self, look: &Look) -> Option<String> {
         Condition::ALL.into_iter().enumerate().find_map(|(at, condition)| {
             let [value, least, most] = [look.conditions, self.least, self.most].map(|all| f64::from(all[at]) / 1_000.0);

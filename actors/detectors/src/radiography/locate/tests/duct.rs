@@ -1,11 +1,11 @@
-//! The air duct of a drawn reefer unit.
+//! Tests the air duct search on a synthetic reefer unit.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::explanation::{Appearance, Place};
 
 use super::*;
 
-/// Plenum, fan motor, evaporator, condenser, compressor, and a bulkhead 47 cm behind the front.
+/// Draws a plenum, fan motor, evaporator, condenser, compressor, and a bulkhead 47 cm behind the front.
 fn reefer() -> Drawing {
     Drawing::truck()
         .with(FRONT + 8..FRONT + 47, CEILING..FLOOR, 0.75)
@@ -35,7 +35,7 @@ fn a_slab_is_marked_and_an_honest_duct_is_not_whatever_the_load_direction_and_de
             )
         };
         assert_eq!(judged(&honest), (false, None), "{size_type}, {mirrored}");
-        // A thin one, and one that joins the machinery to the bulkhead.
+        // A thin slab, and a slab that fills the gap between machinery and bulkhead.
         for (from, height) in [(40, 60), (32, 118)] {
             let (held, mark) = judged(
                 &honest
