@@ -13,12 +13,12 @@ use crate::ports::BlobError;
 const CONCURRENT_MAX: usize = 2;
 /// Covers fetching the files from another node, a busy decoder, and external algorithms.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The delay after a job's first attempt. It doubles with each further one.
+/// Delay after a job's first attempt. Doubles with each further attempt.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(60);
 
-/// The running and the recently attempted jobs. A successful job is delayed too, because it stays due until the local replica has its
-/// result, or if the ledger refuses that.
+/// Tracks running and recently attempted jobs. The backoff also applies after success, because a job still appears
+/// pending until its result reaches the local replica, and stays pending if the ledger refuses the result.
 pub(crate) struct AnalysisJobs<K> {
     running: BTreeSet<K>,
     /// The number of attempts, and the earliest time for the next one.
@@ -46,7 +46,7 @@ impl<K: Ord> AnalysisJobs<K> {
         is_due && self.has_room() && self.running.insert(key)
     }
 
-    /// Marks a job as ended, and returns the number of its attempts.
+    /// Marks a job as finished and returns its attempt count.
     pub(crate) fn finish(&mut self, key: K) -> u32 {
         self.running.remove(&key);
         let earlier = self.attempted.get(&key).map_or(0, |(attempts, _)| *attempts);

@@ -1,4 +1,4 @@
-//! Numbers, proposes and retries an actor's commands.
+//! Assigns sequence numbers to an actor's commands, proposes them and retries them.
 //!
 //! Sequence numbers start at 1 in each placement epoch. Each command is proposed in its own task and retried under the
 //! same number until it has an outcome. The ledger deduplicates by that number, so retries are idempotent.
@@ -29,7 +29,7 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 /// Receives the final result of each command.
 pub(crate) type OutcomeCallback = Arc<dyn Fn(Sequence, Result<Outcome, PermanentFailure>) + Send + Sync>;
 
-/// A command that no retry can get applied, for example because it is too large.
+/// A proposal failure that retrying cannot fix, such as an oversized command.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("this command can never be applied: {0}")]
 pub(crate) struct PermanentFailure(String);
@@ -47,7 +47,7 @@ pub(crate) enum Resolution<T> {
 
 struct PendingCommand<T> {
     tag: T,
-    /// Set once the command is applied. It stays pending until the local replica reaches this number.
+    /// Set once the command is applied. The command stays pending until the local replica reaches this number.
     applied: Option<CommandNo>,
 }
 
@@ -79,7 +79,7 @@ impl<T> CommandStream<T> {
     }
 
     /// Returns whether another command may be submitted. [`IN_FLIGHT_MAX`] limits both the number of pending commands
-    /// and the distance from the oldest one without an outcome.
+    /// and the sequence-number distance to the oldest unresolved command.
     pub(crate) fn has_room(&self) -> bool {
         let oldest = self
             .pending
@@ -90,7 +90,8 @@ impl<T> CommandStream<T> {
         self.pending.len() < IN_FLIGHT_MAX && span < IN_FLIGHT_MAX as u64
     }
 
-    /// Starts proposing a command. Returns `false` if there is no room; try again once a pending command has completed.
+    /// Starts proposing a command. Returns `false` if the stream is at capacity; retry once a pending command has
+    /// completed.
     pub(crate) fn submit(&mut self, body: ActorBody, tag: T, traceparent: &str) -> bool {
         if !self.has_room() {
             return false;
@@ -299,7 +300,7 @@ mod tests {
         let (mut stream, ..) = stream(|_| Err(ProposeError::Unknown));
         let accepted = (0..100).filter(|tag| stream.submit(body(), *tag, "")).count();
         assert_eq!(accepted, IN_FLIGHT_MAX);
-        // Outcomes of later commands free no room while the first is still in flight.
+        // Outcomes of later commands free no capacity while the first command is in flight.
         for sequence in 2..=64 {
             assert!(matches!(
                 stream.resolve(Sequence(sequence), applied(sequence)),

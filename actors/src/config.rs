@@ -22,7 +22,7 @@ pub struct ProcessIdentity {
 pub struct HostConfig {
     /// The identity of this process.
     pub identity: ProcessIdentity,
-    /// This node's share of actors, relative to other nodes. With 0 it hosts none.
+    /// This node's share of actors, relative to other nodes. A node with capacity 0 hosts none.
     pub capacity: u32,
     /// The highest cluster version that this process supports.
     pub version: u32,

@@ -29,8 +29,8 @@ pub struct Attachment {
     pub device: DeviceId,
     /// The device's boot counter, which increases with each restart.
     pub boot: u64,
-    /// The channel for messages to the device. A device that lets it fill up is detached. The lane closes it when it
-    /// detaches the device.
+    /// The channel for messages to the device. The lane detaches a device whose channel is full, and closes the channel
+    /// on detach.
     pub outgoing: mpsc::Sender<ToDevice>,
 }
 
@@ -84,7 +84,7 @@ impl DeviceConnection {
     /// messages are queued.
     ///
     /// # Errors
-    /// If the lane actor has stopped.
+    /// Fails if the lane actor has stopped.
     pub fn deliver(&self, message: FromDevice, traceparent: String) -> BoxFuture<'_, Result<(), ConnectionClosed>> {
         Box::pin(async move {
             let permit = Arc::clone(&self.permits)

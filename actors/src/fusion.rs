@@ -1,7 +1,7 @@
 //! The fusion actor, one per shard of the inspections.
 //!
-//! Scores manifests, compares scans with later documents, proposes conclusions from the recorded evidence, and notifies
-//! a lane when a pass has gathered enough evidence to stop early.
+//! Scores manifests, reanalyses scans when new documents arrive, proposes conclusions from the recorded evidence, and
+//! notifies a lane when a pass has gathered enough evidence to stop early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ const CANARY_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) enum FusionMessage {
     /// One sensor's interim result after a sample of a running pass.
     Feature(Feature),
-    /// A scan was compared with the documents that have come since.
+    /// The result of reanalysing a scan against documents that arrived after it.
     Reanalysed(ReanalysisKey, Result<Analysis, BlobError>),
 }
 
@@ -251,8 +251,8 @@ impl FusionActor {
         }
     }
 
-    /// Starts to compare a scan with the documents that have come since, if that is due. Before cluster version 6, the
-    /// leader does that.
+    /// Starts reanalysing a scan whose analysis is outdated, typically by newer documents. Before cluster version 6,
+    /// the leader runs reanalyses instead.
     fn start_reanalysis(&mut self, ledger: &Ledger, case: &Inspection) {
         if let Some(key @ (inspection, scan)) = case.scan_to_reanalyse().map(|known| (case.no, known.scan.id))
             && ledger.holds(Rule::LanesInterpretRecords)
@@ -316,7 +316,7 @@ impl FusionActor {
         let Some(case) = ledger.inspection(feature.inspection) else {
             return;
         };
-        // A rescan is never stopped early. Nor is a pass without documents, which may turn out to need more evidence.
+        // Never stop a rescan early, or a pass without documents: the documents may later require more evidence.
         if case.conclusion.is_some()
             || case.is_unannounced()
             || case.second_look.is_some()
@@ -364,7 +364,7 @@ impl FusionActor {
                     evidence: &evidence,
                     passes: feature.pass.0,
                     now: self.context.now(),
-                    // The drifting sensors, which play no part in early stopping.
+                    // Sensor drift does not affect early stopping.
                     adrift: &[],
                     findings: &[],
                 },

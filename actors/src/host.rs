@@ -77,7 +77,7 @@ impl Host {
     /// Registers this process with the cluster, then keeps running the actors that the ledger places on it.
     ///
     /// # Errors
-    /// If the supervisor fails to start.
+    /// Fails if the supervisor cannot start.
     pub fn start(config: HostConfig, ports: Ports) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(async move {
             let config = Arc::new(config);
@@ -127,7 +127,7 @@ impl Host {
     /// Delivers a message from another node to a local actor without blocking.
     ///
     /// # Errors
-    /// If the actor does not run here, runs under a different epoch, or has a full mailbox.
+    /// Fails if the actor does not run here, runs under a different epoch, or has a full mailbox.
     pub fn deliver(&self, envelope: Envelope) -> Result<(), DeliveryError> {
         self.inner.directory.deliver(envelope)
     }
@@ -135,8 +135,8 @@ impl Host {
     /// Attaches a device to a lane whose actor runs on this node.
     ///
     /// # Errors
-    /// `UnknownLane`, `UnknownDevice`, `Overloaded`, or `NotHere`, in which case the caller should look up the lane's
-    /// node in the ledger and relay the device to it.
+    /// Fails with `UnknownLane`, `UnknownDevice`, `Overloaded` or `NotHere`. On `NotHere`, the caller should look up
+    /// the lane's node in the ledger and relay the device to it.
     pub fn attach(&self, attachment: Attachment) -> Result<DeviceConnection, AttachRefused> {
         let Attachment {
             lane: id,

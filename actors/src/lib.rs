@@ -34,8 +34,8 @@
 //!
 //! 1. `host` is the entry point, and `ports` lists its dependencies.
 //! 2. `reconciler` starts, stops and supervises actors; `watcher` notifies them of ledger changes.
-//! 3. `runner` has the trait that every actor implements. `mailbox` bounds its messages, and `command_stream` numbers
-//!    and retries its commands.
+//! 3. `runner` has the trait that every actor implements. `mailbox` bounds an actor's message queue, and
+//!    `command_stream` sequences and retries its commands.
 //! 4. `scheduler` is a short example of an actor. `lane`, `fusion` and `placement` are the others.
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 

@@ -13,9 +13,10 @@ use tokio::time::Instant;
 pub struct Liveness {
     suspect_after: Duration,
     down_after: Duration,
-    /// Keyed by process rather than node: a late heartbeat from an old process says nothing about its successor.
+    /// Keyed by process rather than node, so that a late heartbeat from an old process does not count for its
+    /// successor.
     last_heartbeat: BTreeMap<(NodeId, BootId), Instant>,
-    /// When each process that is up was first seen in the ledger.
+    /// When each process first appeared as up in the ledger.
     up_since: BTreeMap<(NodeId, BootId), Instant>,
     /// The start of this process's current period of uninterrupted monitoring.
     monitoring_since: Instant,

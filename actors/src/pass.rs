@@ -47,7 +47,7 @@ pub(crate) struct ActivePass {
     /// Whether the sensors have been sent an early stop.
     pub(crate) stop_sent: bool,
     pub(crate) phase: PassPhase,
-    /// Whether the pass is waiting for external algorithms. Their timeout then replaces that of the pass.
+    /// Whether the pass is waiting for external algorithms. Their timeouts then apply instead of the pass timeout.
     pub(crate) scoring: bool,
     /// Whether the evidence has been submitted to the ledger.
     pub(crate) submitted: bool,
@@ -88,7 +88,7 @@ impl ActivePass {
             adrift: &[],
             findings: &[],
         };
-        // Safe under every cluster version, because this rule never stops earlier than the older one.
+        // Safe under every cluster version, because `AllEvidence` never stops earlier than the legacy rule.
         FusionRule::AllEvidence.first_stop(policy, &case, through)
     }
 

@@ -1,6 +1,6 @@
-//! The devices of a lane: how they respond to what is really there.
+//! Simulates the readings of a lane's devices from a container's ground truth.
 //!
-//! These models are the simulator's own. They share nothing with the interpreters but the types of readings.
+//! These models are independent of the interpreters; only the reading types are shared.
 
 mod axles;
 mod magnetometer;
@@ -26,7 +26,7 @@ use self::radiography::Scan;
 pub(crate) use self::radiography::{Radiograph, View};
 use crate::plan::Visit;
 
-/// All devices of any lane of one port. Every lane has the same ones, so a lane has no name here.
+/// The simulated devices of one port. All lanes have identical devices, so no method takes a lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sensors {
     seed: u64,
@@ -36,7 +36,7 @@ pub struct Sensors {
 }
 
 impl Sensors {
-    /// The devices of the port with this seed; the radiation portals count only, and cargo is realistic.
+    /// Creates a port's devices from its seed, with gross-count radiation portals and realistic cargo.
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
@@ -46,19 +46,19 @@ impl Sensors {
         }
     }
 
-    /// The same with other radiation portals.
+    /// Sets the type of radiation portal.
     #[must_use]
     pub fn with_portal(self, portal: Portal) -> Self {
         Self { portal, ..self }
     }
 
-    /// The same with cargo drawn in this way in X-ray images.
+    /// Sets how cargo is rendered in X-ray images.
     #[must_use]
     pub fn with_cargo(self, cargo: Cargo) -> Self {
         Self { cargo, ..self }
     }
 
-    /// The same with every X-ray image of realistic cargo taken under one condition.
+    /// Applies `condition` to every X-ray image of realistic cargo.
     #[must_use]
     pub fn with_condition(self, condition: Condition) -> Self {
         Self {
@@ -67,25 +67,25 @@ impl Sensors {
         }
     }
 
-    /// Five minutes of the empty portal: the same whatever lane or time.
+    /// Returns a five-minute background measurement of the empty portal, identical for every lane and time.
     pub fn background(&self) -> RadiationSample {
         radiation::background(self.seed, self.portal)
     }
 
-    /// Number of samples of a pass.
+    /// Returns the number of samples in the visit's pass.
     pub fn pass_samples(&self, visit: &Visit) -> u32 {
         visit.truck.pass_samples
     }
 
-    /// One second of the portal with the vehicle in it. None for sample 0 and beyond the last sample of the pass.
+    /// Returns a one-second radiation sample of the pass, or `None` for sample 0 and after the last sample.
     pub fn radiation(&self, visit: &Visit, sample: SampleNo) -> Option<RadiationSample> {
         (1..=visit.truck.pass_samples)
             .contains(&sample.0)
             .then(|| radiation::sample(self.seed, visit, sample, self.portal))
     }
 
-    /// The columns of the X-ray image that pass the beam in one second. None while no part of the box, or of the air around
-    /// it, is before the beam.
+    /// Returns the X-ray image columns scanned during a one-second sample, or `None` if neither the container nor its
+    /// air margin is in the beam.
     pub fn radiography(&self, visit: &Visit, sample: SampleNo) -> Option<ImageStrip> {
         (1..=visit.truck.pass_samples)
             .contains(&sample.0)
@@ -93,17 +93,17 @@ impl Sensors {
             .flatten()
     }
 
-    /// The whole image of a container, to be had strip by strip.
+    /// Prepares a container's X-ray image for rendering in strips.
     pub(crate) fn radiograph<'a>(&self, visit: &'a Visit, view: View) -> Radiograph<'a> {
         Radiograph::of(self.seed, visit, view, self.cargo, self.condition)
     }
 
-    /// Where things really are in the X-ray image from the side. None for block cargo.
+    /// Returns the ground truth of the side-view X-ray image, or `None` for block cargo.
     pub fn scan_truth(&self, visit: &Visit) -> Option<ScanTruth> {
         self.truth_seen_from(visit, View::Side)
     }
 
-    /// Where things really are in the X-ray image from above. None for block cargo.
+    /// Returns the ground truth of the top-view X-ray image, or `None` for block cargo.
     pub fn scan_truth_above(&self, visit: &Visit) -> Option<ScanTruth> {
         self.truth_seen_from(visit, View::Above)
     }
@@ -112,32 +112,34 @@ impl Sensors {
         (self.cargo == Cargo::Realistic).then(|| Scan::of(self.seed, visit, view, self.condition).truth())
     }
 
-    /// The weighing in motion.
+    /// Returns the weigh-in-motion reading.
     pub fn weighing(&self, visit: &Visit) -> Weighing {
         weighing::weigh(self.seed, visit)
     }
 
-    /// A swab of the container: positive ions as sample 1, negative ones as sample 2, none else.
+    /// Returns the analysis of a container swab: positive ions for sample 1, negative ions for sample 2, otherwise
+    /// `None`.
     pub fn trace(&self, visit: &Visit, sample: SampleNo) -> Option<IonMobility> {
         trace::analysis(self.seed, visit, sample, SwabPurpose::Sample)
     }
 
-    /// The blank that was analysed before the swab of the same number.
+    /// Returns the blank analysed before the swab with the same sample number.
     pub fn trace_blank(&self, visit: &Visit, sample: SampleNo) -> Option<IonMobility> {
         trace::analysis(self.seed, visit, sample, SwabPurpose::Blank)
     }
 
-    /// What the camera made of the painted number and of the seal.
+    /// Returns the OCR camera's reading of the container number and seal.
     pub fn recognition(&self, visit: &Visit) -> Recognition {
         recognition::recognise(self.seed, visit)
     }
 
-    /// One excitation of the resonance station, each sample from 1 to [`CARRIERS`] with its own carrier. None for others.
+    /// Returns one NQR excitation. Samples 1 to [`CARRIERS`] each use a different carrier frequency; other samples
+    /// return `None`.
     pub fn nqr(&self, visit: &Visit, access: Access, sample: SampleNo) -> Option<NqrWaveform> {
         nqr::excite(self.seed, visit, access, sample)
     }
 
-    /// The magnetic field beside the lane while the box passes.
+    /// Returns the magnetic field measured beside the lane as the container passes.
     pub fn magnetic_profile(&self, visit: &Visit) -> MagneticProfile {
         magnetometer::pass(self.seed, visit)
     }

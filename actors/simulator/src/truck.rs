@@ -1,43 +1,43 @@
-//! The vehicle under a container, and how long things take.
+//! Dimensions, speed and timing of the truck that carries a container.
 
 use crate::noise::Noise;
 
-/// Length of a sample of a pass, milliseconds.
+/// Duration of one sample of a pass, in milliseconds.
 pub const SAMPLE_PERIOD_MS: u64 = 1_000;
 
-/// Fewest samples of a pass.
+/// Minimum number of samples in a pass.
 pub const PASS_SAMPLES_MIN: u32 = 8;
-/// Most samples of a pass.
+/// Maximum number of samples in a pass.
 pub const PASS_SAMPLES_MAX: u32 = 25;
 
-/// The portal sees the vehicle from this distance before to this distance behind it, millimetres.
+/// Distance sampled before the vehicle enters the portal and after it leaves.
 const MARGIN_MM: u32 = 2_500;
-/// The box begins this far behind the front bumper, millimetres.
+/// Distance from the front bumper to the container's front.
 const BOX_FROM_MM: u32 = 4_800;
-/// The chassis is at least this long behind the start of the box, millimetres.
+/// Minimum chassis length, measured from the container's front.
 const CHASSIS_MM: u32 = 12_400;
 
-/// A tractor with chassis. It belongs to the visit, so every pass of a container has the same course.
+/// A tractor and chassis. Generated once per visit, so every pass of a container has the same motion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Truck {
-    /// From call-up to standing before the lane, milliseconds of the port's clock.
+    /// Time from call-up to arrival at the lane, in milliseconds of port time.
     pub travel_ms: u64,
-    /// Samples of a pass, 8 to 25.
+    /// Number of samples in a pass, from 8 to 25.
     pub pass_samples: u32,
-    /// Speed through the portal, millimetres a second.
+    /// Speed through the portal, in millimetres per second.
     pub speed_mm_s: u32,
-    /// Length over all, millimetres.
+    /// Overall length in millimetres.
     pub length_mm: u32,
-    /// Where the box begins behind the front bumper, millimetres.
+    /// Distance from the front bumper to the container's front, in millimetres.
     pub box_from_mm: u32,
-    /// Where the box ends behind the front bumper, millimetres.
+    /// Distance from the front bumper to the container's rear, in millimetres.
     pub box_to_mm: u32,
-    /// Tractor, chassis, fuel and driver, grams.
+    /// Mass of the tractor, chassis, fuel and driver, in grams.
     pub mass_g: u64,
 }
 
 impl Truck {
-    /// Draws a truck for a box of this length in millimetres.
+    /// Generates a random truck for a container of the given length.
     pub(crate) fn draw(noise: &mut Noise, box_length_mm: u32) -> Self {
         let length_mm = BOX_FROM_MM + CHASSIS_MM.max(box_length_mm + 200);
         let course_mm = length_mm + 2 * MARGIN_MM;
@@ -55,13 +55,13 @@ impl Truck {
         }
     }
 
-    /// Length of a whole pass, milliseconds of the port's clock.
+    /// Returns the duration of a pass, in milliseconds of port time.
     pub fn pass_ms(&self) -> u64 {
         u64::from(self.pass_samples) * SAMPLE_PERIOD_MS
     }
 
-    /// Where the front bumper is in the middle of a sample, counted from 1: millimetres beyond the portal, negative
-    /// before it.
+    /// Returns the front bumper's distance past the portal at the midpoint of `sample` (1-based). Negative before the
+    /// portal.
     pub(crate) fn front_mm(&self, sample: u32) -> f64 {
         f64::from(self.speed_mm_s) * (f64::from(sample) - 0.5) - f64::from(MARGIN_MM)
     }

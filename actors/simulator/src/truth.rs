@@ -1,4 +1,4 @@
-//! What is really in a container.
+//! Generates the ground truth of a container: its actual contents, mass and radiation sources.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,14 +10,14 @@ use crate::goods::{CATALOGUE, CLASS_7, Cargo, Goods};
 use crate::noise::Noise;
 use crate::truck::Truck;
 
-/// Where radiation comes from.
+/// The kind of a radiation source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SourceKind {
     /// Natural radioactivity of the goods: potassium, thorium, uranium.
     NaturalGoods,
-    /// A driver after nuclear medicine.
+    /// A driver who recently had a nuclear medicine procedure.
     Medical,
-    /// A source of industry.
+    /// An industrial source.
     Industrial,
     /// Special nuclear material: plutonium, enriched uranium.
     SpecialNuclear,
@@ -34,37 +34,37 @@ impl fmt::Display for SourceKind {
     }
 }
 
-/// Where in the vehicle it is.
+/// The location of a radiation source in the vehicle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SourceGeometry {
-    /// All over the load.
+    /// Distributed throughout the load.
     Volume,
-    /// At one point.
+    /// A point source.
     Point {
-        /// Distance behind the front bumper, millimetres.
+        /// Distance behind the front bumper, in millimetres.
         behind_front_mm: u32,
-        /// Share that the detectors on the left see, thousandths; the right ones see the rest.
+        /// Share of the counts that reaches the left detectors, in thousandths. The right detectors receive the rest.
         left_permille: u32,
-        /// Share that the low detectors see, thousandths; the high ones see the rest.
+        /// Share of the counts that reaches the lower detectors, in thousandths. The upper detectors receive the rest.
         low_permille: u32,
     },
 }
 
-/// What stands between a source and the portal.
+/// The shielding between a source and the portal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shielding {
     /// Only the walls of the container.
     None,
-    /// Heavy goods around it.
+    /// Dense goods around the source.
     DenseCargo,
     /// A lead container.
     Lead,
-    /// Lead and polyethylene: against neutrons too.
+    /// Lead and polyethylene, which also shields neutrons.
     LeadAndPolyethylene,
 }
 
 impl Shielding {
-    /// Gamma rays that come through, thousandths.
+    /// Returns the gamma transmission, in thousandths.
     pub fn gamma_permille(self) -> u32 {
         match self {
             Self::None => 1_000,
@@ -74,7 +74,7 @@ impl Shielding {
         }
     }
 
-    /// Neutrons that come through, thousandths.
+    /// Returns the neutron transmission, in thousandths.
     pub fn neutron_permille(self) -> u32 {
         match self {
             Self::None => 1_000,
@@ -84,7 +84,7 @@ impl Shielding {
         }
     }
 
-    /// What the shielding itself weighs, grams.
+    /// Returns the mass that the shielding adds to the load.
     fn mass_g(self) -> u64 {
         match self {
             Self::None | Self::DenseCargo => 0,
@@ -94,57 +94,57 @@ impl Shielding {
     }
 }
 
-/// Something in the vehicle that radiates.
+/// A radiation source in the vehicle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RadiationSource {
-    /// What it is.
+    /// The kind of source.
     pub kind: SourceKind,
-    /// Gamma counts a second of all gamma detectors together at the closest point, without shielding.
+    /// Unshielded gamma rate at closest approach, summed over all gamma detectors, in counts per second.
     pub gamma_cps: u32,
-    /// Neutron counts of all neutron detectors together at the closest point, without shielding, in thousandths of a
-    /// count a second.
+    /// Unshielded neutron rate at closest approach, summed over all neutron detectors, in thousandths of a count per
+    /// second.
     pub neutron_milli_cps: u32,
-    /// Where it is.
+    /// Location in the vehicle.
     pub place: SourceGeometry,
-    /// What is around it.
+    /// Shielding around the source.
     pub shielding: Shielding,
 }
 
-/// Something hidden that nobody declared.
+/// A hidden, undeclared item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Concealed {
-    /// What kind of threat it is.
+    /// The kind of threat.
     pub family: ThreatFamily,
-    /// Its mass with packing, grams.
+    /// Mass including packaging, in grams.
     pub mass_g: u64,
 }
 
-/// What is really in a container and what was done to hide it.
+/// The ground truth of a container: its actual contents and how they are concealed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Truth {
-    /// Which threats are there. Empty for an honest container.
+    /// The threats present. Empty for a compliant container.
     pub families: BTreeSet<ThreatFamily>,
-    /// What is hidden. Nothing for goods that were exchanged for others of the same mass, and for a swapped container.
+    /// The hidden items. Substituting goods of equal mass or swapping the container adds no entry.
     pub concealed: Vec<Concealed>,
-    /// Code of the goods that are there in the place of most of the declared ones.
+    /// Commodity code of the goods that replace most of the declared goods, if any.
     pub exchanged_for: Option<&'static str>,
-    /// Mass of everything inside the container, grams.
+    /// Mass of the container's contents, in grams.
     pub true_mass_g: u64,
-    /// Mass of the empty container, grams.
+    /// Mass of the empty container, in grams.
     pub tare_mass_g: u64,
-    /// The declared mass is wrong by carelessness. No threat.
+    /// Whether the declared mass is wrong through carelessness, which is not a threat.
     pub careless_mass: bool,
-    /// What radiates, threats and others.
+    /// All radiation sources, lawful and illicit.
     pub sources: Vec<RadiationSource>,
-    /// How much of the background the vehicle hides at most, thousandths: 50 to 250.
+    /// Peak suppression of the radiation background by the vehicle, in thousandths (50 to 250).
     pub shadow_permille: u32,
-    /// How unevenly the goods are packed, against what is usual, in percent.
+    /// Unevenness of the packing, as a percentage of the typical value.
     pub clutter_percent: u32,
-    /// The number that is really painted on the container. Another than the announced one when it was swapped.
+    /// The number painted on the container. Differs from the announced number if the container was swapped.
     pub painted: EquipmentId,
 }
 
-/// What truth is drawn from.
+/// Inputs for generating a container's ground truth.
 pub(crate) struct Circumstances<'a> {
     pub(crate) threat_permille: &'a [u32; 6],
     pub(crate) careless_permille: u32,
@@ -155,7 +155,7 @@ pub(crate) struct Circumstances<'a> {
     pub(crate) declared_tare_g: u64,
     pub(crate) truck: &'a Truck,
     pub(crate) painted: EquipmentId,
-    /// Another container than the announced one.
+    /// Whether a different container arrives than was announced.
     pub(crate) swapped: bool,
     pub(crate) clutter_percent: u32,
 }
@@ -163,12 +163,12 @@ pub(crate) struct Circumstances<'a> {
 const KG: f64 = 1_000.0;
 
 impl Truth {
-    /// Without any threat.
+    /// Returns whether the container is free of threats.
     pub fn is_honest(&self) -> bool {
         self.families.is_empty()
     }
 
-    /// One line for people: what is hidden and what radiates.
+    /// Returns a human-readable, one-line summary of the threats and radiation sources.
     pub fn summary(&self) -> String {
         let mut parts: Vec<String> = self
             .families
@@ -231,7 +231,7 @@ impl Truth {
         }
         let concealed_g: u64 = truth.concealed.iter().map(|c| c.mass_g).sum();
         truth.true_mass_g += concealed_g;
-        // A full box hides more sky than an empty one.
+        // A full container suppresses more background radiation than an empty one.
         let load = (truth.true_mass_g as f64 / (26_000.0 * KG)).min(1.0);
         truth.shadow_permille = (50.0 + 150.0 * load + noise.range(0.0, 50.0)) as u32;
         truth
@@ -287,14 +287,14 @@ impl Truth {
     fn hide(&mut self, noise: &mut Noise, family: ThreatFamily, declared_g: u64, about: &Circumstances<'_>) {
         self.families.insert(family);
         let mass_kg = match family {
-            // No simulated sensor responds to it.
+            // No simulated sensor responds to custom threats.
             ThreatFamily::Custom(_) => return,
             ThreatFamily::Narcotics => noise.spread(20.0, 900.0),
             ThreatFamily::Explosives => noise.spread(30.0, 600.0),
             ThreatFamily::Weapons => noise.spread(40.0, 1_500.0),
             ThreatFamily::People => 75.0 * noise.between(1, 14) as f64,
             ThreatFamily::Undeclared if declared_g > 0 && noise.chance(300) => {
-                // Other goods in the place of the declared ones: the scale sees nothing.
+                // Substituted goods have the same mass, so the weighbridge cannot detect them.
                 self.exchanged_for = others(noise, about.goods);
                 return;
             }
@@ -314,7 +314,7 @@ impl Truth {
     }
 }
 
-/// Dry goods of another chapter than all of these.
+/// Picks the commodity code of dry goods from a tariff chapter that is not in `declared`.
 fn others(noise: &mut Noise, declared: &[(&Goods, u64)]) -> Option<&'static str> {
     let chapter = |goods: &Goods| goods.code.get(..2);
     let is_other = |goods: &&Goods| {
@@ -324,13 +324,13 @@ fn others(noise: &mut Noise, declared: &[(&Goods, u64)]) -> Option<&'static str>
     noise.pick(&others, |goods| goods.share).map(|goods| goods.code)
 }
 
-/// How many of a thousand containers with goods of this origin hide a threat of this family.
+/// Returns the rate of a threat family per thousand containers with goods from `origin`.
 pub(crate) fn permille_of(threat_permille: &[u32; 6], family: ThreatFamily, origin: &str) -> u32 {
     let permille = threat_permille[family.index()].saturating_mul(lure_permille(family, origin)) / 1_000;
     permille.min(1_000)
 }
 
-/// How much likelier than elsewhere a family is with goods of this origin, thousandths.
+/// Returns the multiplier on a family's base rate for goods from `origin`, in thousandths.
 fn lure_permille(family: ThreatFamily, origin: &str) -> u32 {
     match (family, origin) {
         (ThreatFamily::Narcotics, "EC" | "CO" | "CR" | "PA" | "BR") => 4_000,
@@ -357,7 +357,7 @@ fn illicit_source(noise: &mut Noise, truck: &Truck) -> RadiationSource {
             shielding,
         };
     }
-    // Plutonium gives neutrons, uranium hardly any.
+    // Plutonium emits neutrons; uranium emits very few.
     let plutonium = noise.chance(600);
     let gamma_cps = noise.spread(60.0, 1_500.0) as u32;
     let neutrons = noise.spread(8_000.0, 120_000.0) as u32;

@@ -28,7 +28,7 @@ pub(super) struct Arrival {
     /// The container number.
     pub(super) equipment: EquipmentId,
     pub(super) reported_by: DeviceId,
-    /// The arrival in port time; `since_instant` is the same moment in real time.
+    /// Arrival time on the port clock; `since_instant` is the same moment in real time.
     pub(super) since: Timestamp,
     pub(super) since_instant: Instant,
     /// The earliest time to retry a refused claim or pass start.
@@ -71,7 +71,8 @@ impl LaneActor {
     pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(arrival) = &self.arrival else { return };
         if ledger.barrier_follows_records(lane) {
-            // Installed devices need no start signal. A repeated report gets the barrier order again.
+            // Installed scanners need no start signal. Clear the barrier order so that a repeated arrival report
+            // reissues it.
             (self.arrival, self.barrier_order) = (None, None);
             return;
         }
@@ -92,7 +93,7 @@ impl LaneActor {
         if lane.current == Some(case.no) {
             self.arrival = None;
         } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
-            // Ignore a second report of the container being scanned. Any other one waits until the lane is free.
+            // Ignore a duplicate arrival of the container being scanned. Other containers wait until the lane is free.
             self.arrival.take_if(|_| pass.inspection == case.no);
         } else if lane.open
             && (is_partial || is_repeat)
@@ -112,13 +113,13 @@ impl LaneActor {
                 !matches!(case.stage, Stage::Queued | Stage::Assigned { .. }) || case.is_unannounced() || is_partial
             })
         {
-            // The container has not moved on since its repeat pass, so resend that order.
+            // The container has not moved since its repeat pass, so resend the barrier order.
             order.sent = false;
             self.arrival = None;
             self.send_barrier_order(ledger, lane);
         } else if case.conclusion.is_some() {
-            // The container may have been concluded while the lane changed owner. Reissue its order, even if another
-            // one has been called up since.
+            // The container may have been concluded while the lane changed owner. Reissue its barrier order, even if
+            // another container has been called up since.
             self.barrier_order = Some(self.new_barrier_order(case.no));
             self.arrival = None;
             self.send_barrier_order(ledger, lane);
@@ -136,8 +137,10 @@ impl LaneActor {
         }
     }
 
-    /// Opens a visit, so that the container is scanned. A controller can read an invalid number again, and may repeat the
-    /// report of a container that has just left, so those arrivals are rejected.
+    /// Opens a visit for an unannounced container so that it is scanned.
+    ///
+    /// Rejects the arrival if the lane cannot scan, if the number is invalid (the controller can read it again), or if
+    /// the container has just left (the report may be a duplicate).
     fn handle_unannounced(&mut self, ledger: &Ledger, lane: &Lane, equipment: EquipmentId) {
         let can_scan = ledger.holds(Rule::AllPassesCount) && lane.open && self.sensors().next().is_some();
         if !can_scan || !equipment.findings().is_empty() || ledger.visit_at(&equipment, self.context.now()).is_some() {
@@ -150,8 +153,8 @@ impl LaneActor {
         }
     }
 
-    /// Asks the ledger to assign this lane a container that it has not called up, or rejects the arrival if the
-    /// container is not eligible.
+    /// Proposes assigning a container to this lane without a call-up, or rejects the arrival if the container is not
+    /// eligible.
     fn claim(&mut self, ledger: &Ledger, case: &Inspection) {
         let Some(arrival) = &self.arrival else { return };
         if ledger.awaits_manifest(case) {
@@ -170,7 +173,7 @@ impl LaneActor {
             let detail = format!("{} is an export; bring it once its gate-in is reported", case.equipment);
             return self.reject_arrival(DeviceReason::NotProfiled, detail);
         }
-        // Selection follows manifest scoring within moments, so wait for it in the same way.
+        // Selection runs right after manifest scoring, so treat a pending selection like an unscored manifest.
         let stage = match ledger.awaits_selection(case) {
             true => Stage::Announced,
             false => case.stage,

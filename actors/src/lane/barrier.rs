@@ -1,8 +1,8 @@
 //! Barrier control.
 //!
 //! The lane issues one barrier order for each committed conclusion or repeat pass, and one when a container is sent to
-//! another lane for a rescan. Until the next container arrives, a change of the clearance, such as an analyst's clear
-//! verdict, gets a further order.
+//! another lane for a rescan. If the container's clearance changes before the next container arrives, for example
+//! because an analyst clears its image, the lane issues another order.
 
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -20,15 +20,15 @@ use super::LaneActor;
 pub(super) struct BarrierOrder {
     pub(super) inspection: InspectionNo,
     pub(super) sent: bool,
-    /// The barrier stayed closed only because releases are frozen, as after a restore. The order is resent when the
-    /// freeze ends.
+    /// Whether the barrier stayed closed only because releases are frozen, as after a restore. The order is resent when
+    /// the freeze ends.
     pub(super) frozen: bool,
     /// The creation time in port time; `since_instant` is the same moment in real time.
     pub(super) since: Timestamp,
     pub(super) since_instant: Instant,
     /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.
     pub(super) repeat: Option<(EntryNo, Stage)>,
-    /// The later change of the clearance that was last sent.
+    /// Log entry of the last clearance change for which an order was sent.
     pub(super) sent_change: Option<EntryNo>,
 }
 
@@ -46,7 +46,8 @@ impl LaneActor {
     }
 
     /// Prepares a barrier order when the ledger takes a container off the lane with a conclusion or for a rescan. An
-    /// aborted pass gets no order. Without live sensors, the first record of the container that has arrived prepares it.
+    /// aborted pass gets no order. On a lane without streaming sensors, the order is prepared when the arrived
+    /// container's first scanner record is committed.
     pub(super) fn reconcile_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
         if self.barrier_order.is_none()
             && self.arrival.is_none()
@@ -121,7 +122,7 @@ impl LaneActor {
             ),
             (None, None, None) => return,
         };
-        // A container that was released before its pass waits for the lane's other records too.
+        // Even a container released before its pass must wait for the lane's remaining scanner records.
         if tier == Some(Tier::Release)
             && ledger.barrier_follows_records(lane)
             && ledger.awaits_records(case, self.context.now())

@@ -14,8 +14,8 @@ use super::{LaneActor, LaneCommandTag};
 /// The call-up of the lane's next container.
 pub(super) struct CallUpState {
     pub(super) inspection: InspectionNo,
-    /// The container's ready time. It is postponed after a missed call-up, which distinguishes a new call-up of the
-    /// same container.
+    /// The container's ready time. A missed call-up postpones it, so it distinguishes successive call-ups of the same
+    /// container.
     ready_at: Timestamp,
     /// The lane's latest log entry when the call-up was created.
     pub(super) entry: EntryNo,
@@ -26,8 +26,10 @@ pub(super) struct CallUpState {
 }
 
 impl LaneActor {
-    /// Sends the call-up for the lane's next container. Aborts it if the lane closes or the timeout expires before the
-    /// container arrives, or if it has arrived but no sensor is attached by the timeout.
+    /// Sends the call-up for the lane's next container.
+    ///
+    /// Aborts the call-up if the lane closes or the timeout expires before the container arrives. Also aborts if the
+    /// container has arrived but no sensor is attached by the timeout.
     pub(super) fn reconcile_call_up(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(case) = lane.next.and_then(|inspection_no| ledger.inspection(inspection_no)) else {
             self.call_up = None;

@@ -38,8 +38,8 @@ pub(super) struct AttachedDevice {
 }
 
 impl LaneActor {
-    /// Attaches a device, replacing any existing connection. Rejects it if it is not in the lane's definition, or if a
-    /// newer boot of it is attached.
+    /// Attaches a device, replacing any existing connection. Rejects a device that is not in the lane's definition or
+    /// is already attached with a higher boot counter.
     pub(super) fn attach(&mut self, id: DeviceId, connection_id: u64, boot: u64, outgoing: mpsc::Sender<ToDevice>) {
         let ledger = self.context.ledger();
         let Some(spec) = ledger.lane(self.id).and_then(|lane| lane.spec.device(&id)).cloned() else {

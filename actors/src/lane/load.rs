@@ -1,4 +1,4 @@
-//! Load reports, which tell the scheduler what the lane can measure and when it will be free.
+//! Sends the scheduler load reports: the lane's available modalities and the time at which it will be free.
 
 use std::time::Duration;
 

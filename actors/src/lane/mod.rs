@@ -6,7 +6,7 @@
 //! continue from the ledger alone.
 //!
 //! A container goes through the submodules in this order: `call_up`, `arrival`, `pass_lifecycle` with `readings`, then
-//! `barrier`. Beside that, `records` interprets and joins the records of installed devices.
+//! `barrier`. Separately, `records` interprets the files from installed scanners and matches them to containers.
 
 mod arrival;
 mod barrier;
@@ -67,7 +67,7 @@ pub(crate) enum LaneMessage {
         connection_id: u64,
         input: DeviceInput,
     },
-    /// The fusion shard asks to stop the pass early, because the evidence is sufficient.
+    /// A request from the fusion shard to stop the pass early because the evidence is sufficient.
     Steer(Steer),
     /// The readings of a pass are stored, and its external algorithms have returned or failed.
     ReadingsStored {
@@ -78,14 +78,14 @@ pub(crate) enum LaneMessage {
     },
     /// The readings of a pass could not be stored in time.
     StoreTimedOut { inspection: InspectionNo, pass: PassNo },
-    /// An installed device's record was compared with the declarations of a container.
+    /// The result of interpreting an installed scanner's record against a container's declarations.
     Interpreted(Box<Interpreted>),
 }
 
 /// The purpose of a pending lane command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LaneCommandTag {
-    /// Assigns this lane a container that arrived without its call-up.
+    /// Claims a container that arrived at this lane without a call-up.
     Claim,
     StartPass,
     Record,
@@ -115,7 +115,7 @@ pub(crate) struct LaneActor {
     pre_pass_buffers: BTreeMap<DeviceId, PrePassBuffer>,
     call_up: Option<CallUpState>,
     arrival: Option<Arrival>,
-    /// The container that was last reported at the lane, even if it was turned away.
+    /// The container last reported at the lane, even if its arrival was rejected.
     last_arrived: Option<EquipmentId>,
     /// The sensors that were attached when the start of the pass was requested. The pass is aborted if one is missing
     /// when it begins.
@@ -132,7 +132,7 @@ pub(crate) struct LaneActor {
     average_pass_s: Option<u32>,
     idle_since: Timestamp,
     last_report: Option<(LaneLoad, Instant)>,
-    /// Leaves the local replica time to show a visit that was just opened.
+    /// The earliest time to open another visit, so that the local replica can catch up with the previous one.
     next_visit_at: Instant,
     records: RecordState,
 }
@@ -222,7 +222,8 @@ impl ActorBehaviour for LaneActor {
                 error!(%refusal, "evidence refused");
                 self.abort_pass(AbortCause::DeviceLost);
             }
-            // The traffic or the declarations have changed. The work stays due, and is planned again.
+            // The lane's traffic or the declarations have changed. The work is still pending, so a later reconciliation
+            // retries it.
             LaneCommandTag::OpenVisit | LaneCommandTag::RecordPass(_) => {
                 info!(%refusal, "a record or visit was refused")
             }
@@ -265,7 +266,7 @@ impl LaneActor {
         self.context.commands.pending().any(|tag| tags.contains(tag))
     }
 
-    /// Requests a visit for a container that nobody has announced. Safe to call repeatedly.
+    /// Proposes opening a visit for an unannounced container. Safe to call repeatedly.
     fn open_visit(&mut self, equipment: EquipmentId) {
         if Instant::now() >= self.next_visit_at && !self.is_pending(&[LaneCommandTag::OpenVisit]) {
             self.next_visit_at = Instant::now() + COMMAND_RETRY_DELAY;

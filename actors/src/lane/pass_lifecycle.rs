@@ -26,8 +26,8 @@ use crate::sensor_session::SensorSession;
 const STORE_RETRY_DELAY: Duration = Duration::from_millis(200);
 /// If storing the readings takes longer than this in real time, the pass is aborted to free the lane.
 const STORE_TIMEOUT: Duration = Duration::from_secs(20);
-/// A finished sensor with at least this many bytes of readings is stored while the others are still measuring. Smaller
-/// ones are stored together at the end, which is cheaper.
+/// A finished sensor's readings are stored immediately if they reach this size, while other sensors are still
+/// measuring. Smaller sets are stored together at the end, which is cheaper.
 const EARLY_UPLOAD_BYTES: usize = 256 << 10;
 
 /// Stores readings, retrying indefinitely. Callers apply the timeout.
@@ -39,8 +39,8 @@ async fn store_with_retries(blobs: Arc<dyn Blobs>, inspection: InspectionNo, rea
 }
 
 impl LaneActor {
-    /// Opens a session for each attached sensor and sends the start signal. Aborts at once if there is no sensor, or if
-    /// an expected one has detached.
+    /// Opens a session for each attached sensor and sends the start signal. Aborts immediately if no sensor is attached
+    /// or an expected sensor has detached.
     pub(super) fn begin_pass(&mut self, ledger: &Ledger, lane: &Lane, case: Arc<Inspection>, pass_no: PassNo) {
         let expected = std::mem::take(&mut self.expected_sensors);
         self.last_started_pass = Some((case.no, pass_no));
@@ -55,7 +55,7 @@ impl LaneActor {
             .map(|(id, device, modality)| (id.clone(), device.boot, modality))
             .collect();
         let policy = ledger.policy().map(|(_, policy)| &**policy);
-        // Evidence from external algorithms shares the log entry with that of the sensors.
+        // Evidence from external algorithms and from sensors shares one log entry.
         let algorithm_count = |modality: Modality| {
             let algorithms = policy.into_iter().flat_map(algorithm::of);
             algorithms.filter(|algorithm| algorithm.input == modality).count()
@@ -326,8 +326,8 @@ impl LaneActor {
             .values()
             .any(|session| !session.findings_if_all_rejected().is_empty());
         if evidence.is_empty() && (was_refused || pass.is_repeat()) {
-            // Rejected readings may be forged and say nothing about the container. A repeat pass without evidence has
-            // nothing to record.
+            // Rejected readings may be forged, so they are not evidence about the container. A repeat pass without
+            // evidence has nothing to record.
             return self.abort_pass(AbortCause::DeviceLost);
         }
         debug!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
@@ -354,7 +354,7 @@ impl LaneActor {
         for (id, session) in &pass.sessions {
             let mut report = session.pass_report(pass.inspection, pass.pass, aborted);
             let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
-            // Restrict the findings to codes that the active cluster version knows.
+            // Restrict the findings to codes that the active cluster version supports.
             report.findings.retain(|finding| !finding.code.is_left_out_of(version));
             for finding in &mut report.findings {
                 finding.code = finding.code.in_words_of(version);

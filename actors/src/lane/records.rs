@@ -1,6 +1,7 @@
-//! Interprets the records of the lane's installed devices: those in its inbox, and those without a number that it can join to a container.
+//! Interprets records from the lane's installed scanners. These are either queued in the lane's inbox, or lack a
+//! container number and must be matched (*joined*) to a container.
 //!
-//! Both wait in the ledger, so a new owner of the lane continues where its predecessor stopped.
+//! The ledger stores both kinds, so a new owner of the lane resumes where its predecessor stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,12 +18,13 @@ use super::{LaneActor, LaneCommandTag, LaneMessage};
 use crate::analysis_jobs::{AnalysisJobs, guarded};
 use crate::ports::BlobError;
 
-/// Joins also become due by the passing of time, and finding them is not cheap.
+/// Joins are polled because they can become due without a ledger change, and finding them is expensive.
 const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// After this many attempts, which take at least 15 minutes, a record from the inbox is recorded as unreadable. That raises an alarm.
+/// After this many attempts, which take at least 15 minutes, an inbox record is marked unreadable, which raises an
+/// alarm.
 const ATTEMPTS_MAX: u32 = 22;
 
-/// The revision of a record, and the visit that it is interpreted for.
+/// A record's revision and the inspection for which it is interpreted.
 pub(crate) type RecordKey = (Digest, InspectionNo);
 
 pub(super) struct RecordState {
@@ -47,7 +49,7 @@ pub(crate) struct Interpreted {
 }
 
 impl LaneActor {
-    /// Starts the interpretation of the oldest records that are due.
+    /// Starts interpreting the oldest pending records.
     pub(super) fn reconcile_records(&mut self, ledger: &Ledger) {
         if let Some(equipment) = ledger.visit_to_open(self.id) {
             self.open_visit(equipment.clone());
@@ -80,7 +82,7 @@ impl LaneActor {
             self.records.next_join_poll = Instant::now();
         }
         let (scan, analysis) = match result {
-            // Also after a result, which the ledger has then refused each time.
+            // This also covers a record that is interpreted successfully but refused by the ledger every time.
             _ if attempts > ATTEMPTS_MAX && ledger.is_in_inbox(task.scan.id) => unreadable(&ledger, task),
             Ok(interpreted) => interpreted,
             Err(BlobError(error)) => {
@@ -100,7 +102,7 @@ impl LaneActor {
     }
 }
 
-/// A record without evidence. Its vendor's alarms still count.
+/// Marks a scan as unreadable and pairs it with an empty analysis. The scanner's own alarms still apply.
 fn unreadable(ledger: &Ledger, mut task: RecordTask) -> (Scan, Analysis) {
     let why = "its files could not be interpreted; see the log of the node that runs its lane";
     task.scan

@@ -1,6 +1,6 @@
 //! Repeat passes: scans of a container that arrives at a lane although it is already decided, or not announced.
 //!
-//! It is scanned anyway, because the scan can revoke a release, or satisfy a later selection.
+//! Such a container is scanned anyway, because the scan can revoke a release or satisfy a later selection for scanning.
 
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::Lane;
@@ -68,7 +68,7 @@ impl LaneActor {
         let own_scans =
             new_scans.filter(|recorded| recorded.scan.origin == Origin::Lane(self.id) && !recorded.evidence.is_empty());
         if let Some(scan) = own_scans.last().filter(|_| pass.phase == PassPhase::Recording) {
-            // Documents may have come during the pass, and released the container.
+            // An unannounced container may have been released by documents that arrived during the pass.
             let stage = if pass.case.is_unannounced() {
                 case.stage
             } else {

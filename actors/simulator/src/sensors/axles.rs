@@ -1,35 +1,34 @@
-//! What each axle of a road train carries: levers and weights.
+//! Computes the axle loads of an articulated truck from the balance of moments.
 //!
-//! A tractor of two axles pulls a chassis of three. The load presses on king pin and trailer axles, the king pin on the tractor's
-//! axles. Lengths are metres, masses kilograms.
+//! A two-axle tractor pulls a three-axle chassis. The load rests on the kingpin and the trailer axles, and the kingpin
+//! rests on the tractor's axles. Lengths are in metres, masses in kilograms.
 
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// From the tractor's first to its second axle.
 const TRACTOR_AXLES_M: f64 = 3.75;
-/// The king pin stands so far before the second axle.
+/// Distance of the kingpin ahead of the tractor's rear axle.
 const KING_PIN_LEAD_M: f64 = 0.6;
-/// Share of the vehicle's mass that is the tractor, and of that on its first axle.
+/// The tractor's share of the vehicle mass, and the front axle's share of the tractor mass.
 const TRACTOR_SHARE: f64 = 0.56;
 const TRACTOR_FRONT_SHARE: f64 = 0.7;
-/// Height of the centre of mass above the road, for braking.
+/// Measured from the road. Determines the load transfer under braking.
 const HEIGHT_M: f64 = 1.9;
-/// Standard deviation of what drivers brake or accelerate on the scale, metres a second squared.
+/// Standard deviation of the truck's braking or acceleration on the weighbridge, in m/s².
 const BRAKING_M_S2: f64 = 0.12;
 const GRAVITY_M_S2: f64 = 9.81;
-/// Of a thousand containers, those that nobody loaded evenly.
+/// Share of containers that are loaded unevenly.
 const CARELESS_PERMILLE: u32 = 60;
 
-/// Where a chassis carries its box.
+/// Chassis geometry relative to the kingpin.
 struct Chassis {
-    /// From king pin to the middle of the three axles.
+    /// Distance from the kingpin to the middle trailer axle.
     supports_m: f64,
-    /// The box begins so far before the king pin; negative is behind it.
+    /// Distance of the container's front ahead of the kingpin; negative if behind.
     before_pin_m: f64,
 }
 
-/// What the five axles carry, first to last.
+/// Returns the loads on the five axles, from front to rear.
 pub(super) fn carried_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
     let length_m = f64::from(visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm)) / 1_000.0;
     let chassis = if length_m < 9.0 {
@@ -55,7 +54,7 @@ pub(super) fn carried_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
     let spread = if noise.chance(CARELESS_PERMILLE) { 0.12 } else { 0.035 };
     let middle = length_m * (0.5 + (spread * noise.normal()).clamp(-0.3, 0.3));
     loads.push((goods, behind_pin(middle)));
-    // What is hidden in a hurry lies behind the doors.
+    // Hastily hidden contraband lies just inside the doors.
     let hidden = if noise.chance(500) {
         length_m - 0.8
     } else {
@@ -70,7 +69,7 @@ pub(super) fn carried_kg(visit: &Visit, noise: &mut Noise) -> [f64; 5] {
     let (rear, pin) = (on_trailer - shifted, all - on_trailer + shifted);
     let front = tractor * TRACTOR_FRONT_SHARE + pin * KING_PIN_LEAD_M / TRACTOR_AXLES_M;
     let driven = tractor + pin - front;
-    // The suspension shares out what the three axles carry, not quite evenly.
+    // The suspension distributes the load slightly unevenly over the three trailer axles.
     let tilt = 0.02 * noise.normal();
     let third = |share: f64| rear * (1.0 + share) / 3.0;
     [front, driven, third(tilt), third(0.0), third(-tilt)].map(|kg| kg.max(0.0))

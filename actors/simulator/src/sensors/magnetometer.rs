@@ -1,7 +1,8 @@
-//! The magnetometer arch: eight total-field sensors on two posts, which the truck drives between.
+//! Simulates the magnetometer arch: eight total-field sensors on two posts, one on each side of the lane.
 //!
-//! Iron is a crowd of small pieces here, each with a moment of its own, and a sensor shows the magnitude of the whole
-//! vector sum. Goods are magnetic by their code, the box is made of panels, and the tractor of a few lumps.
+//! Iron is modelled as many small magnetic dipoles, and each sensor measures the magnitude of the vector sum of all
+//! fields. The moment of goods depends on their commodity code. The container is a set of panels, and the tractor is a
+//! few large dipoles.
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
@@ -10,38 +11,39 @@ use portcullis_domain::reading::{MagneticProfile, MagneticSensor};
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// The field of the Earth at the port, picotesla, by axis of the lane.
+/// The Earth's magnetic field at the port along each lane axis, in picotesla.
 const EARTH_PT: [f64; 3] = [17_500_000.0, 3_000_000.0, -45_500_000.0];
-/// Posts to each side of the lane, and heights of sensors on them, millimetres.
+/// Lateral offsets of the posts from the lane's centre line.
 const POSTS_MM: [i32; 2] = [-2_150, 2_150];
 const HEIGHTS_MM: [i32; 4] = [900, 1_900, 2_900, 3_900];
-/// Noise of one sample: the sensors have less, but trucks shake the ground.
+/// Noise per sample. Higher than the sensors' own noise because trucks shake the ground.
 const NOISE_PT: f64 = 300.0;
-/// The front end of the box is sampled every so many millimetres.
+/// Distance that the container travels between samples.
 const STEP_MM: i32 = 110;
-/// From how far before the posts to how far behind them, millimetres.
+/// Distance sampled before the container reaches the posts and after it clears them.
 const MARGIN_MM: i32 = 1_800;
-/// Floor of the box above the road, and its inner height and half width, metres.
+/// The container's floor height above the road, inner height and half width, in metres.
 const FLOOR_M: f64 = 1.25;
 const HEIGHT_M: f64 = 2.4;
 const HALF_WIDTH_M: f64 = 1.1;
-/// Moment that a kilogram of arms or machines in the field of the Earth has, A m2: iron parts with their remanence.
+/// Magnetic moment of weapons or machinery in the Earth's field, including the remanence of iron parts, in A·m²/kg.
 const ARMS_PER_KG: f64 = 0.05;
 
-/// A piece of iron: behind the front of the box, to the left, above the road, metres; and its moment, A m2.
+/// A piece of iron. Its position is in metres behind the container's front, to the left and above the road. Its moment
+/// is in A·m².
 #[derive(Debug, Clone, Copy)]
 struct Piece {
     at: [f64; 3],
     moment: [f64; 3],
 }
 
-/// Moment along the field of the Earth with a part that points anywhere.
+/// Returns a moment along the Earth's field plus a remanent component in a random direction.
 fn moment(noise: &mut Noise, size: f64, remanent: f64) -> [f64; 3] {
     let strength = libm::sqrt(EARTH_PT.iter().map(|part| part * part).sum::<f64>());
     EARTH_PT.map(|part| size * (part / strength + remanent * noise.normal()))
 }
 
-/// Iron in a kilogram of goods with this code, as moment in A m2.
+/// Returns the magnetic moment of goods with this commodity code, in A·m²/kg.
 fn goods_per_kg(code: &str) -> f64 {
     match code.get(..2) {
         Some("72" | "73" | "82") => 0.06,
@@ -56,14 +58,14 @@ fn pieces(seed: u64, visit: &Visit) -> Vec<Piece> {
     let mut noise = Noise::of_pass(seed, &visit.equipment, Modality::Magnetometer);
     let length = box_length_m(visit);
     let mut pieces = Vec::new();
-    // Engine, axles and saddle before the box; axles and lamps behind it.
+    // The tractor's engine, axles and fifth wheel, ahead of the container.
     for (behind, height, size) in [(-3.6, 1.1, 160.0), (-2.6, 0.9, 120.0), (-1.4, 0.9, 80.0)] {
         let at = [behind + noise.range(-0.2, 0.2), 0.0, height];
         let moment = moment(&mut noise, size, 0.3);
         pieces.push(Piece { at, moment });
     }
     let frame = moment(&mut noise, 120.0, 0.2);
-    // Panels of floor, roof and walls; each is magnetised much like the others, and a little as it was bent.
+    // Floor, roof and wall panels have a common magnetisation, with a small variation from bending.
     let panels = 30_u32;
     let walls = moment(&mut noise, 110.0, 0.2);
     for number in 0..panels {
@@ -124,7 +126,7 @@ fn box_length_m(visit: &Visit) -> f64 {
     f64::from(visit.truck.box_to_mm.saturating_sub(visit.truck.box_from_mm)) / 1_000.0
 }
 
-/// The profile of a pass.
+/// Simulates the magnetic profile of one pass.
 pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
     let poles: Vec<Pole> = pieces(seed, visit).iter().flat_map(Piece::poles).collect();
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Magnetometer, SampleNo(1));
@@ -132,7 +134,7 @@ pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
     let steps = (box_length_mm as i32 + 2 * MARGIN_MM) / STEP_MM;
     let positions_mm: Vec<i32> = (0..=steps).map(|step| step * STEP_MM - MARGIN_MM).collect();
     let fronts: Vec<f64> = positions_mm.iter().map(|mm| f64::from(*mm) / 1_000.0).collect();
-    // Trains and cranes move the field for all sensors alike.
+    // Trains and cranes cause drift that is common to all sensors.
     let mut wander = 0.0;
     let drift: Vec<f64> = positions_mm
         .iter()
@@ -171,7 +173,7 @@ pub(super) fn pass(seed: u64, visit: &Visit) -> MagneticProfile {
     }
 }
 
-/// One end of a moment: where it is, as a [`Piece`] is, and what its field is at one metre, picotesla.
+/// One pole of a [`Dipole`], in the same coordinates. `strength` is its field at one metre, in picotesla.
 #[derive(Debug, Clone, Copy)]
 struct Pole {
     at: [f64; 3],
@@ -179,7 +181,7 @@ struct Pole {
 }
 
 impl Piece {
-    /// The moment as two opposite poles a hand apart; none if it has none.
+    /// Splits the dipole into two opposite poles 10 cm apart. Yields nothing if the moment is zero.
     fn poles(&self) -> impl Iterator<Item = Pole> + use<> {
         const APART_M: f64 = 0.1;
         let Self { at, moment } = *self;
@@ -192,15 +194,17 @@ impl Piece {
     }
 }
 
-/// Magnitude of the field at a sensor, given across and above the lane, with the front of the box at each of these places:
-/// that of the Earth and of all poles, each of which falls off with the square of the distance; picotesla.
+/// Returns the field magnitude at a sensor, in picotesla, for each position of the container's front in `fronts`.
+///
+/// `sensor` is the lateral offset and height. The field is the Earth's field plus the inverse-square field of every
+/// pole.
 fn magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64> {
     let mut field = vec![EARTH_PT; fronts.len()];
     for pole in poles {
         let across = sensor[0] - pole.at[1];
         let above = sensor[1] - pole.at[2];
         for (field, front) in field.iter_mut().zip(fronts) {
-            // Behind the front grows against the direction of travel.
+            // The container's x axis points against the direction of travel.
             let along = pole.at[0] - front;
             let square = along * along + across * across + above * above;
             let strength = pole.strength / (square * libm::sqrt(square));
@@ -213,7 +217,7 @@ fn magnitudes(sensor: [f64; 2], fronts: &[f64], poles: &[Pole]) -> Vec<f64> {
     field.into_iter().map(magnitude).collect()
 }
 
-/// From the axes of the box, which count from its front to the back, to those of the lane.
+/// Signs that convert container axes, where x runs from front to rear, to lane axes.
 const MIRROR: [f64; 3] = [-1.0, 1.0, 1.0];
 
 #[cfg(test)]
@@ -226,7 +230,7 @@ mod tests {
             at: [5.0, 0.0, 2.0],
             moment: [0.0, 0.0, 10.0],
         };
-        // On the axis 2 mu0/4pi m/r3, downwards field: less of it by the part along.
+        // The on-axis dipole field is 2·(μ0/4π)·m/r³. It points up, so it weakens the Earth's downward component.
         let poles: Vec<Pole> = piece.poles().collect();
         let above = magnitudes([0.0, 4.0], &[5.0], &poles)[0];
         let wanted = libm::sqrt(

@@ -1,8 +1,9 @@
-//! The resonance station: a coil with a spin-locking spectrometer, which takes one carrier after the other.
+//! Simulates the nuclear quadrupole resonance (NQR) station: a coil and a spin-locking spectrometer that steps through
+//! carrier frequencies.
 //!
-//! Lines are the published ones, off by errors of each batch, and the shape of an echo comes from a spread of temperatures and
-//! crystal defects that is Gaussian. The air holds broadcast and switching supplies, the coil rings, and metal takes
-//! its quality.
+//! Resonance lines are the published values with a random error per batch. The echo shape follows from a Gaussian
+//! spread of temperatures and crystal defects. The model includes interference from broadcasts and switching power
+//! supplies, coil ringing, and the drop in Q factor near metal.
 
 mod package;
 mod substances;
@@ -19,24 +20,24 @@ use substances::Line;
 pub use package::Package;
 pub use substances::Substance;
 
-/// How the coil gets at the goods.
+/// The coil's access to the goods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Through the walls of the shut container: steel, and nothing gets through.
+    /// The container is closed, and its steel walls block the signal.
     Shut,
-    /// Through the open doors, at the first rows of packages.
+    /// The doors are open, and the coil reaches the first rows of packages.
     DoorsOpen,
-    /// At packages that were taken out.
+    /// The packages have been unloaded.
     TakenOut,
 }
 
-/// One setting of the spectrometer.
+/// Spectrometer parameters for one carrier frequency.
 #[derive(Debug, Clone, Copy)]
 struct Setting {
     carrier_hz: u32,
     spacing_us: u32,
     echoes: u32,
-    /// Samples of each window.
+    /// Number of samples in each echo window.
     length: usize,
 }
 
@@ -61,19 +62,19 @@ const SETTINGS: [Setting; 3] = [
     },
 ];
 
-/// How many carriers the station takes.
+/// Number of carrier frequencies that the station measures.
 pub const CARRIERS: u32 = SETTINGS.len() as u32;
 
 const RATE_HZ: f64 = 100_000.0;
-/// Samples before the first pulse.
+/// Number of samples recorded before the first pulse.
 const REFERENCE: usize = 2_048;
 const FEMTOVOLTS_PER_COUNT: u32 = 250;
 const QUALITY_EMPTY: f64 = 120.0;
-/// The receiver passes lines up to this far from the carrier, hertz.
+/// Maximum offset from the carrier at which a line is still received.
 const BAND_HZ: f64 = 45_000.0;
-/// First echo of a mole of one site in the empty coil at 3.41 MHz, picovolts.
+/// First-echo amplitude per mole of one resonant site, in the empty coil at 3.41 MHz.
 const PICOVOLTS_PER_MOLE: f64 = 400.0;
-/// Noise of coil and receiver in a bandwidth of the sample rate, picovolts in each of I and Q.
+/// Coil and receiver noise in each of I and Q, in picovolts, over a bandwidth equal to the sample rate.
 const NOISE_PV: f64 = 900.0;
 
 /// Kinds of hidden explosives.
@@ -84,20 +85,20 @@ const EXPLOSIVES: [Substance; 4] = [
     Substance::AmmoniumNitrate,
 ];
 
-/// What the coil has before it.
+/// The material within range of the coil.
 struct CoilLoad {
-    /// Each with the kilograms of its substance in reach of the coil.
+    /// Resonance lines, each with the mass of its substance within range, in kilograms.
     lines: Vec<(Line, f64)>,
     kelvin: f64,
     quality: f64,
 }
 
-/// How well the station hears at one setting.
+/// The station's sensitivity at one setting.
 #[derive(Debug, Clone, Copy)]
 struct Sensitivity {
-    /// First echo of a mole of one site in the empty coil, picovolts.
+    /// First-echo amplitude per mole of one resonant site in the empty coil, in picovolts.
     per_mole: f64,
-    /// Echo trains that are averaged into one reading.
+    /// Number of echo trains averaged into one reading.
     trains: f64,
 }
 
@@ -114,7 +115,7 @@ fn load(seed: u64, visit: &Visit, access: Access) -> CoilLoad {
         Access::DoorsOpen => (0.1 * reach, 0.45 + 0.30 * loss),
         Access::TakenOut => (0.2 + 0.6 * reach, 0.85 + 0.12 * loss),
     };
-    // A tin box in one of five: it screens what is in it.
+    // One time in five, a tin box shields the explosives.
     let kg = if screened { 0.0 } else { (hidden_kg * share).min(10.0) };
     CoilLoad {
         lines: EXPLOSIVES[kind].batch(kg, &mut noise),
@@ -135,7 +136,7 @@ fn hidden_kg(truth: &Truth) -> f64 {
     explosives.map(|hidden| hidden.mass_g as f64 / 1_000.0).sum()
 }
 
-/// One excitation: the carrier with this number, from sample 1.
+/// Simulates one excitation. `sample` selects the carrier, counting from 1.
 pub(super) fn excite(seed: u64, visit: &Visit, access: Access, sample: SampleNo) -> Option<NqrWaveform> {
     let setting = SETTINGS.get(sample.0.checked_sub(1)? as usize)?;
     let load = load(seed, visit, access);
@@ -151,7 +152,7 @@ fn record(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &
     let carrier = f64::from(setting.carrier_hz);
     let quality = QUALITY_EMPTY * load.quality;
     let per_mole = sensitivity.per_mole;
-    // Averaging lowers what keeps no step with the pulses.
+    // Averaging suppresses signals that are not coherent with the pulses.
     let averaged = 1.0 / libm::sqrt(sensitivity.trains);
     let spacing_s = f64::from(setting.spacing_us) * 1e-6;
     let start_us = (setting.spacing_us / 2).saturating_sub((setting.length as f64 / RATE_HZ * 5e5) as u32);
@@ -160,7 +161,7 @@ fn record(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &
     let phase = noise.range(0.0, std::f64::consts::TAU);
     let ringing_pv = noise.spread(1e4, 1e7);
     let ringing_s = quality / (std::f64::consts::PI * carrier);
-    // What follows the pulse is the same in each window: the coil rings, and crystals answer.
+    // Coil ringing and echo shapes are the same in every window, so compute them once.
     let after = |number: usize| start_s + number as f64 / RATE_HZ;
     let ringing: Vec<f64> = (0..setting.length)
         .map(|number| ringing_pv * libm::exp(-after(number) / ringing_s))
@@ -223,23 +224,25 @@ fn record(setting: &Setting, sensitivity: Sensitivity, load: &CoilLoad, noise: &
     }
 }
 
-/// What one site answers to the first pulse, and how fast that falls from pulse to pulse.
+/// One site's echo after the first pulse, and its decay time over the echo train.
 struct Answer {
     decay_s: f64,
-    /// In phase and in quadrature, picovolts, sample by sample of a window.
+    /// The I/Q samples of one window, in picovolts.
     echo: Vec<[f64; 2]>,
 }
 
-/// An echo this long after its middle: the spread over crystals and temperatures makes it Gaussian in time.
+/// Returns the I/Q value of an echo at an offset from its centre. The spread over crystals and temperatures makes the
+/// envelope Gaussian.
 fn echo(from_middle_s: f64, width_hz: f64, picovolts: f64, angle: f64) -> [f64; 2] {
-    /// Full width at half height of a Gaussian, in standard deviations.
+    /// Full width at half maximum of a Gaussian, in standard deviations.
     const WIDTH: f64 = 2.355;
     let spread = std::f64::consts::TAU * width_hz / WIDTH * from_middle_s;
     let size = picovolts * libm::exp(-0.5 * spread * spread);
     [size * libm::cos(angle), size * libm::sin(angle)]
 }
 
-/// The receiver's own noise is a little stronger near the carrier, where the coil is tuned.
+/// Adds receiver noise and digitises the signal. The noise is slightly stronger near the carrier, where the coil is
+/// tuned.
 struct Receiver {
     normal: Normal,
     noise_pv: f64,
@@ -262,8 +265,8 @@ impl Receiver {
     }
 }
 
-/// What is in the air besides noise: transmitters and supplies, each at its own offset from the carrier and each swaying a
-/// little in strength.
+/// Radio interference from transmitters and power supplies. Each tone has its own offset from the carrier and a slight
+/// amplitude modulation.
 struct Air(Vec<Tone>);
 
 #[derive(Debug, Clone, Copy)]
@@ -286,7 +289,7 @@ impl Air {
         Self((0..tones).map(tone).collect())
     }
 
-    /// So many samples from a time on, in phase and in quadrature with the carrier, picovolts.
+    /// Returns the I/Q samples of a window that starts at `from_s`, in picovolts.
     fn window(&self, from_s: f64, samples: usize) -> Vec<[f64; 2]> {
         let mut heard = vec![[0.0; 2]; samples];
         for tone in &self.0 {
@@ -304,8 +307,8 @@ impl Air {
     }
 }
 
-/// Cosine and sine of an angle that grows by the same amount from sample to sample. Each turn is off by a rounding, which
-/// thousands of them do not bring near one count.
+/// Cosine and sine of an angle that advances by a fixed step per sample. The accumulated rounding error stays far below
+/// one count over thousands of steps.
 struct Turning {
     now: [f64; 2],
     step: [f64; 2],

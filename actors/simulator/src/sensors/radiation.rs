@@ -1,4 +1,5 @@
-//! The radiation portal: four gamma and two neutron detectors. Gamma detectors count only, count in energy windows, or give spectra.
+//! Simulates the radiation portal: four gamma and two neutron detectors. The gamma detectors report gross counts,
+//! energy windows or spectra.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
@@ -10,26 +11,27 @@ use crate::plan::Visit;
 use crate::truck::Truck;
 use crate::truth::{RadiationSource, Shielding, SourceGeometry, SourceKind};
 
-/// What the gamma detectors of a portal tell.
+/// The type of a portal's gamma detectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Portal {
-    /// Counts only, as plastic scintillators do.
+    /// Gross counts only, as from plastic scintillators.
     #[default]
     Counting,
-    /// Counts by energy, as sodium iodide does.
+    /// Energy spectra, as from sodium iodide detectors.
     Spectroscopic,
-    /// Large plastic (PVT) panels with four energy windows, of whose background a vehicle shadows 20 to 50 %.
+    /// Large plastic (PVT) panels with four energy windows. A vehicle suppresses their background by 20 to 50 %.
     Plastic,
 }
 
-/// The energy windows of a plastic panel, keV.
+/// The energy windows of a plastic panel.
 const WINDOWS_KEV: [(f64, f64); 4] = [(20.0, 180.0), (180.0, 560.0), (560.0, 1_120.0), (1_120.0, 3_000.0)];
-/// Shares of the background in them. Plastic records Compton electrons, so most counts of any source are low.
+/// Share of the background in each window. Plastic records Compton electrons, so most counts from any source have low
+/// energy.
 const BACKGROUND_WINDOWS: [f64; 4] = [0.55, 0.29, 0.12, 0.04];
 
-/// Gamma counts a second of one detector in an empty portal, on average.
+/// Mean gamma rate of one detector in an empty portal, in counts per second.
 pub const BACKGROUND_GAMMA_CPS: f64 = 430.0;
-/// Neutron counts a second of one detector in an empty portal, on average.
+/// Mean neutron rate of one detector in an empty portal, in counts per second.
 pub const BACKGROUND_NEUTRON_CPS: f64 = 2.0;
 
 /// Names of the gamma detectors.
@@ -44,27 +46,26 @@ pub const NEUTRON_DETECTORS: [&str; 2] = ["neutron-left", "neutron-right"];
 
 const BACKGROUND_US: u64 = 300_000_000;
 const SAMPLE_US: u64 = 1_000_000;
-/// How long a detector is blind after each count, seconds.
+/// Detector dead time after each count.
 const GAMMA_DEAD_S: f64 = 4e-6;
 const NEUTRON_DEAD_S: f64 = 20e-6;
-/// Detectors see background from this far to each side, millimetres.
+/// Half the length of lane from which a detector receives background radiation.
 const APERTURE_MM: f64 = 2_000.0;
-/// Distance between detectors and the middle of the vehicle, millimetres.
+/// Distance from the detectors to the vehicle's centre line.
 const STAND_OFF_MM: f64 = 2_400.0;
-/// Length of the cab, millimetres.
 const CAB_MM: u32 = 3_200;
-/// A vehicle shadows fewer neutrons than gamma rays.
+/// A vehicle's suppression of the neutron background, relative to the gamma background.
 const NEUTRON_SHADOW: f64 = 0.5;
-/// How many of a thousand passes have something wrong with the portal.
+/// Share of passes with a portal fault.
 const QUIRK_PERMILLE: u32 = 10;
 
-/// Where a detector stands.
+/// A detector and its position in the portal.
 #[derive(Debug, Clone, Copy)]
 struct Detector {
     name: &'static str,
     kind: RadiationKind,
     left: bool,
-    /// Neutron detectors reach from low to high.
+    /// Whether this is a lower detector. `None` for neutron detectors, which span the full height.
     low: Option<bool>,
 }
 
@@ -95,14 +96,15 @@ const DETECTORS: [Detector; 6] = [
     neutron(NEUTRON_DETECTORS[1], false),
 ];
 
-/// What can be wrong with the portal during a pass.
+/// A portal fault during one pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Quirk {
     /// One detector sends nothing.
     Silent(usize),
     /// The electronics report no live time.
     NoLiveTime,
-    /// One detector counts half as much again in one sample: a spark, a bump.
+    /// One detector counts 50 % too much in one sample, as after a spark or a bump. Holds the detector index and sample
+    /// number.
     Burst(usize, u32),
 }
 
@@ -166,7 +168,7 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
             .map(|source| rate_of(detector, source, &visit.truck, front_mm))
             .collect();
         let rate = sky + rates.iter().sum::<f64>();
-        // Counted also when it is not sent, so that a quirk changes nothing else.
+        // Draw the counts even for a silent detector, so that a fault does not shift the random sequence.
         let mut counted = count(&mut noise, detector, rate, SAMPLE_US);
         if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
             let sources = rates.iter().zip(&visit.truth.sources);
@@ -198,7 +200,7 @@ pub(super) fn sample(seed: u64, visit: &Visit, sample: SampleNo, portal: Portal)
     }
 }
 
-/// Rate of each detector in the empty portal. No two detectors are quite alike.
+/// Returns each detector's count rate in the empty portal. Efficiencies vary slightly.
 fn base_rates(seed: u64) -> [f64; 6] {
     let mut noise = Noise::of_port(seed, "detector efficiencies");
     DETECTORS.map(|detector| {
@@ -210,7 +212,7 @@ fn base_rates(seed: u64) -> [f64; 6] {
     })
 }
 
-/// The energy scale of each detector, as it was calibrated. No two are quite alike.
+/// Returns each detector's energy calibration. Calibrations vary slightly.
 fn scales(seed: u64) -> [Scale; 6] {
     let mut noise = Noise::of_port(seed, "energy scales");
     DETECTORS.map(|_| Scale {
@@ -219,7 +221,7 @@ fn scales(seed: u64) -> [Scale; 6] {
     })
 }
 
-/// What each source of a container emits: shares and shapes.
+/// Returns, for each source in the container, the share and spectral shape of each of its emitters.
 fn shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static Shape)>> {
     let mut noise = Noise::of_spectra(seed, &visit.equipment, SampleNo(0));
     let manifest = &visit.announcement.manifest;
@@ -234,14 +236,15 @@ fn shapes(seed: u64, visit: &Visit) -> Vec<Vec<(f64, &'static Shape)>> {
         .collect()
 }
 
-/// How much of the background is left with the vehicle in the portal. The box hides more of it than the rest does.
+/// Returns the fraction of the background that remains with the vehicle in the portal. The container suppresses more
+/// than the rest of the vehicle.
 fn open_sky(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -> f64 {
     let truck = &visit.truck;
     let whole = cover(front_mm, 0, truck.length_mm);
     let load = cover(front_mm, truck.box_from_mm, truck.box_to_mm);
     let depth = f64::from(visit.truth.shadow_permille) / 1_000.0;
     if portal == Portal::Plastic && detector.kind == RadiationKind::Gamma {
-        // A cab, a gap behind it, a chassis and a box; the lower panels also stand behind the wheels.
+        // Model the cab, the gap behind it, the chassis and the container. The wheels also shadow the lower panels.
         let cab = cover(front_mm, 0, CAB_MM);
         let height = if detector.low == Some(true) { 1.05 } else { 0.95 };
         return 1.0 - (0.125 + 1.5 * depth) * height * (0.25 * whole + 0.55 * cab + 0.75 * load);
@@ -253,7 +256,7 @@ fn open_sky(detector: &Detector, visit: &Visit, front_mm: f64, portal: Portal) -
     1.0 - depth * (0.3 * whole + 0.7 * load)
 }
 
-/// Shares of a source's counts in the windows of a plastic panel.
+/// Returns the share of a source's counts in each window of a plastic panel.
 fn window_shares(kind: SourceKind) -> [f64; 4] {
     match kind {
         SourceKind::NaturalGoods => [0.50, 0.28, 0.16, 0.06],
@@ -263,7 +266,8 @@ fn window_shares(kind: SourceKind) -> [f64; 4] {
     }
 }
 
-/// Counts a plastic panel's live time anew, by window, from rates and their shares in each.
+/// Redraws a plastic panel's counts per energy window over its live time. `mixture` holds each component's rate and
+/// window shares.
 fn count_in_windows(noise: &mut Noise, panel: &mut DetectorCounts, mixture: &[(f64, [f64; 4])]) {
     let live_s = panel.live_time_us as f64 / 1e6;
     let window = |(index, range_kev): (usize, (f64, f64))| EnergyWindow {
@@ -275,15 +279,15 @@ fn count_in_windows(noise: &mut Noise, panel: &mut DetectorCounts, mixture: &[(f
     panel.description.material = Some(DetectorMaterial::Pvt);
 }
 
-/// Share of the aperture that lies beside the part of the vehicle between two distances behind its front.
+/// Returns the fraction of the aperture covered by the vehicle section from `from_mm` to `to_mm` behind its front.
 fn cover(front_mm: f64, from_mm: u32, to_mm: u32) -> f64 {
     let fore = (front_mm - f64::from(from_mm)).min(APERTURE_MM);
     let rear = (front_mm - f64::from(to_mm)).max(-APERTURE_MM);
     ((fore - rear) / (2.0 * APERTURE_MM)).max(0.0)
 }
 
-/// Counts a second that a source adds to a detector. A point follows the inverse square of the distance, a load fills
-/// the aperture.
+/// Returns the count rate that a source adds to a detector. A point source follows the inverse-square law; a volume
+/// source scales with aperture coverage.
 fn rate_of(detector: &Detector, source: &RadiationSource, truck: &Truck, front_mm: f64) -> f64 {
     let emitted = match detector.kind {
         RadiationKind::Gamma => f64::from(source.gamma_cps) * f64::from(source.shielding.gamma_permille()) / 1_000.0,
@@ -312,7 +316,7 @@ fn rate_of(detector: &Detector, source: &RadiationSource, truck: &Truck, front_m
     }
 }
 
-/// Counts with dead time: a rate n is seen for 1 / (1 + n x dead) of the time.
+/// Draws counts with dead time: at rate n, the live fraction is 1 / (1 + n × dead time).
 fn count(noise: &mut Noise, detector: &Detector, rate_cps: f64, real_time_us: u64) -> DetectorCounts {
     let dead_s = match detector.kind {
         RadiationKind::Gamma => GAMMA_DEAD_S,

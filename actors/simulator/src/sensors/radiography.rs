@@ -1,4 +1,5 @@
-//! The X-ray portals: a beam of 6 MV from one side, or of 9 MV from above, and a line of detectors on the other side.
+//! Simulates the X-ray portals: a 6 MV beam from the side or a 9 MV beam from above, with a detector line opposite the
+//! source.
 
 mod blocks;
 mod matter;
@@ -15,21 +16,21 @@ pub use self::realistic::{Condition, Export, HiddenObject, PixelBox, ScanTruth};
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// What the electronics make of open beam.
+/// Detector signal of the unattenuated beam, in raw units above the dark level.
 const OPEN_UNITS: f64 = 50_000.0;
 const DARK_UNITS: f64 = 900.0;
 
-/// How cargo is drawn in X-ray images.
+/// How cargo is rendered in X-ray images.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Cargo {
-    /// Loads as they are really stowed, in a container on a truck, seen through a fan beam by scanners that differ.
+    /// Realistically stowed loads in a container on a truck, with a fan beam and variation between scanners.
     #[default]
     Realistic,
     /// Flat rectangles in a parallel beam, without a vehicle: for comparison and quick tests.
     Blocks,
 }
 
-/// From where a portal looks.
+/// The viewing direction of an X-ray portal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum View {
     Side,
@@ -51,7 +52,7 @@ impl View {
         }
     }
 
-    /// The noise of the detectors' references is drawn under this name.
+    /// Returns the RNG label for the detectors' reference levels.
     fn detectors(self) -> &'static str {
         match self {
             Self::Side => "x-ray detectors",
@@ -60,7 +61,7 @@ impl View {
     }
 }
 
-/// The image of one container, to be had strip by strip.
+/// One container's X-ray image, rendered in strips.
 pub(crate) enum Radiograph<'a> {
     Realistic(Box<Scan<'a>>),
     Blocks(Box<BlockScan<'a>>),
@@ -74,7 +75,7 @@ impl<'a> Radiograph<'a> {
         }
     }
 
-    /// The columns that pass the beam in one second; none while no part of the image is before it.
+    /// Returns the columns scanned during a one-second sample, or `None` if no part of the image is in the beam.
     pub(crate) fn strip(&mut self, sample: SampleNo) -> Option<ImageStrip> {
         match self {
             Self::Realistic(scan) => scan.strip(sample),
@@ -83,7 +84,8 @@ impl<'a> Radiograph<'a> {
     }
 }
 
-/// What the detectors read without beam and without vehicle; no two are quite alike. Measured long, so without noise.
+/// Returns the dark and air references, which vary slightly between detectors. They represent a long measurement, so
+/// they have no counting noise.
 fn references(seed: u64, view: View, rows: u32) -> References {
     let mut noise = Noise::of_port(seed, view.detectors());
     let mut references = References::default();

@@ -1,4 +1,4 @@
-//! The number camera: mostly right, sometimes taken in by characters that look alike, sometimes blind.
+//! Simulates the OCR camera that reads container numbers. It occasionally confuses similar characters or reads nothing.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
@@ -8,9 +8,9 @@ use super::seal;
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// Of a thousand pictures, those in which no number can be read.
+/// Share of images with no readable number.
 const UNREADABLE_PERMILLE: u32 = 10;
-/// Of a thousand readable pictures, those whose best reading is wrong.
+/// Share of readable images whose top candidate is wrong.
 const WRONG_PERMILLE: u32 = 20;
 
 pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
@@ -32,7 +32,7 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
     if noise.chance(WRONG_PERMILLE) {
         let best = noise.between(450, 850);
         add(misread(&mut noise, painted), best);
-        // The right one is often second.
+        // The correct number is often the second candidate.
         if noise.chance(700) {
             add(painted.to_owned(), noise.between(200, 440));
         }
@@ -49,7 +49,7 @@ pub(super) fn recognise(seed: u64, visit: &Visit) -> Recognition {
     }
 }
 
-/// The text with one or two characters taken for others, or one not readable; never the text itself.
+/// Replaces one or two characters with wrong ones, or with `?` for unreadable. The result always differs from `text`.
 pub(super) fn misread(noise: &mut Noise, text: &str) -> String {
     let mut characters: Vec<char> = text.chars().collect();
     let alike: Vec<usize> = (0..characters.len())
@@ -58,7 +58,7 @@ pub(super) fn misread(noise: &mut Noise, text: &str) -> String {
     let errors = if noise.chance(800) { 1 } else { 2 };
     let mut changed = Vec::new();
     for _ in 0..errors {
-        // Nine in ten errors are at characters that have a double.
+        // 90 % of errors affect characters that have a look-alike.
         let at = if !alike.is_empty() && noise.chance(900) {
             alike[noise.below(alike.len() as u64) as usize]
         } else {
@@ -78,7 +78,7 @@ pub(super) fn misread(noise: &mut Noise, text: &str) -> String {
     characters.into_iter().collect()
 }
 
-/// The character that it is most often taken for.
+/// Returns the character that `c` is most often mistaken for.
 fn look_alike(c: char) -> Option<char> {
     Some(match c {
         '0' => 'O',
@@ -101,7 +101,7 @@ fn look_alike(c: char) -> Option<char> {
     })
 }
 
-/// Another digit for a digit, another letter for a letter.
+/// Returns a random different character of the same class (digit or letter).
 fn another(noise: &mut Noise, c: char) -> char {
     let (first, count) = if c.is_ascii_digit() { (b'0', 10) } else { (b'A', 26) };
     let position = u64::from((c as u8).saturating_sub(first));

@@ -1,9 +1,9 @@
-//! What a sodium iodide detector makes of gamma rays: how likely a count is in each part of the energy scale.
+//! Models the gamma response of a sodium iodide detector as a probability distribution over energy.
 //!
-//! Lines and intensities are published nuclear data (IAEA Live Chart of Nuclides), written down here for the simulator
-//! alone. The response is a plain one: a full-energy peak of 7.5 % width at 662 keV, a flat Compton continuum up to its
-//! edge, and what the surroundings have scattered down. Attenuation is photoelectric with a power of the energy, and
-//! Klein-Nishina. Shares and thicknesses are working values.
+//! Lines and intensities are published nuclear data (IAEA Live Chart of Nuclides); this copy is used only by the
+//! simulator. The response is simple: a full-energy peak of 7.5 % width at 662 keV, a flat Compton continuum up to the
+//! Compton edge, and down-scatter from the surroundings. Attenuation combines a photoelectric power law with the
+//! Klein-Nishina formula. Proportions and thicknesses are assumptions.
 
 use std::sync::OnceLock;
 
@@ -13,18 +13,17 @@ use portcullis_domain::reading::Spectrum;
 use crate::noise::Noise;
 use crate::truth::{RadiationSource, Shielding, SourceKind};
 
-/// Width of a step of the energy scale, keV.
+/// Bin width of the internal energy grid.
 const STEP_KEV: f64 = 3.0;
-/// Steps of the energy scale.
 const STEPS: usize = 1_024;
-/// What the electronics do not count, keV.
+/// The electronics ignore pulses below this energy.
 const THRESHOLD_KEV: f64 = 30.0;
-/// Channels that a detector sends.
+/// Number of channels in a reported spectrum.
 const CHANNELS: usize = 512;
-/// Rest energy of the electron, keV.
+/// Rest energy of the electron.
 const ELECTRON_KEV: f64 = 511.0;
 
-/// What emits gamma rays.
+/// A gamma emitter: a nuclide, a decay series or the natural background.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Emitter {
     Surroundings,
@@ -108,7 +107,7 @@ impl Emitter {
                 (205.3, 5.0),
                 (1_001.0, 0.05),
             ],
-            // Plutonium of weapons grade, some years old, in its cladding; relative to 10^5 decays of 239Pu.
+            // Weapons-grade plutonium, a few years old, in its cladding. Intensities are per 10^5 decays of 239Pu.
             Self::Plutonium => &[
                 (59.5, 4.0),
                 (101.0, 10.0),
@@ -125,7 +124,7 @@ impl Emitter {
         }
     }
 
-    /// What a source sends, with the share of each emitter.
+    /// Picks the emitters of a source, each with its share of the counts.
     pub(super) fn of(source: &RadiationSource, manifest: &Manifest, noise: &mut Noise) -> Vec<(Self, f64)> {
         let one = |emitter| vec![(emitter, 1.0)];
         match source.kind {
@@ -148,7 +147,7 @@ impl Emitter {
     }
 }
 
-/// Shares of potassium, thorium and radium in naturally radioactive goods.
+/// Returns the shares of potassium, thorium and radium in naturally radioactive goods.
 fn natural(manifest: &Manifest) -> Vec<(Emitter, f64)> {
     let heading = |prefix: &str| {
         manifest
@@ -173,12 +172,12 @@ fn natural(manifest: &Manifest) -> Vec<(Emitter, f64)> {
     ]
 }
 
-/// A detector's energy scale.
+/// A detector's linear energy calibration.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Scale {
-    /// Energy where the first channel begins, keV.
+    /// Lower edge of the first channel.
     pub(super) offset_kev: f64,
-    /// Width of a channel, keV.
+    /// Width of a channel.
     pub(super) gain_kev: f64,
 }
 
@@ -195,15 +194,15 @@ impl Scale {
     }
 }
 
-/// How counts are spread over the energy scale.
+/// The probability distribution of counts over energy.
 #[derive(Debug)]
 pub(super) struct Shape {
-    /// Share of the counts up to the end of each step; the last is 1.
+    /// Cumulative share of the counts at the end of each bin; the last value is 1.
     cumulative: Vec<f64>,
 }
 
 impl Shape {
-    /// The shape of an emitter behind a shielding. Made once in a process.
+    /// Returns the spectral shape of `emitter` behind `shielding`, computed once per process.
     pub(super) fn of(emitter: Emitter, shielding: Shielding) -> &'static Self {
         static SHAPES: [[OnceLock<Shape>; SHIELDINGS]; EMITTERS] =
             [const { [const { OnceLock::new() }; SHIELDINGS] }; EMITTERS];
@@ -244,7 +243,7 @@ impl Shape {
         (step as f64 + noise.unit()) * STEP_KEV
     }
 
-    /// Share of the counts between two energies.
+    /// Returns the share of counts between two energies.
     fn between(&self, from_kev: f64, to_kev: f64) -> f64 {
         self.below(to_kev) - self.below(from_kev)
     }
@@ -262,7 +261,7 @@ impl Shape {
     }
 }
 
-/// So many counts of a mixture, each of its own energy.
+/// Draws a spectrum of exactly `counts` counts from `mixture`, sampling the energy of each count.
 pub(super) fn spectrum(noise: &mut Noise, mixture: &[(f64, &Shape)], counts: u64, scale: Scale) -> Spectrum {
     let total: f64 = mixture.iter().map(|(rate, _)| rate).sum();
     let mut channels = vec![0_u32; CHANNELS];
@@ -283,7 +282,7 @@ pub(super) fn spectrum(noise: &mut Noise, mixture: &[(f64, &Shape)], counts: u64
     scale.of(channels)
 }
 
-/// A long measurement: so many counts on average, channel by channel.
+/// Draws the spectrum of a long measurement with one Poisson draw per channel. `mean` is the expected total count.
 pub(super) fn long_spectrum(noise: &mut Noise, shape: &Shape, mean: f64, scale: Scale) -> Spectrum {
     let channels = (0..CHANNELS)
         .map(|channel| {
@@ -294,7 +293,8 @@ pub(super) fn long_spectrum(noise: &mut Noise, shape: &Shape, mean: f64, scale: 
     scale.of(channels)
 }
 
-/// Counts of an empty portal: potassium, thorium and radium of ground and concrete, most of it scattered.
+/// Returns the spectrum of an empty portal: mostly scattered radiation from potassium, thorium and radium in the ground
+/// and concrete.
 fn surroundings() -> Vec<f64> {
     let normalised = |steps: Vec<f64>, share: f64| -> Vec<f64> {
         let sum: f64 = steps.iter().sum();
@@ -316,12 +316,12 @@ fn surroundings() -> Vec<f64> {
         .collect()
 }
 
-/// What lines become behind shielding and in the crystal, with perfect resolution.
+/// Returns the crystal's response to `lines` behind `shielding`, assuming perfect energy resolution.
 fn response(lines: &[Line], shielding: Shielding) -> Vec<f64> {
     let mut steps = vec![0.0; STEPS];
     for (energy, intensity) in lines.iter().copied() {
         let (through, scattering) = transmission(energy, shielding);
-        // Less is stopped in the crystal the higher the energy.
+        // The crystal stops fewer photons at higher energies.
         let stopped = 1.0 / (1.0 + energy / 2_500.0);
         let peak = 1.0 / (1.0 + libm::pow(energy / 760.0, 1.3));
         let counts = intensity * through * stopped;
@@ -377,9 +377,10 @@ fn broadened(steps: &[f64]) -> Vec<f64> {
     out
 }
 
-/// What comes through unscattered, and what is scattered on the way for each quantum that comes through.
+/// Returns the unscattered transmission and the number of scattered photons per transmitted photon.
 fn transmission(energy_kev: f64, shielding: Shielding) -> (f64, f64) {
-    // Steel of the container's wall and of what stands before it, then the shielding, g/cm2.
+    // Areal densities in g/cm2: first the steel of the container wall and of anything in front of it, then the
+    // shielding.
     let layers: &[(Metal, f64)] = match shielding {
         Shielding::None => &[(Metal::Iron, 2.5)],
         Shielding::DenseCargo => &[(Metal::Iron, 22.0)],
@@ -402,7 +403,7 @@ enum Metal {
 }
 
 impl Metal {
-    /// Electrons for each nucleon.
+    /// Returns Z/A.
     fn electrons(self) -> f64 {
         match self {
             Self::Iron => 0.466,
@@ -410,18 +411,18 @@ impl Metal {
         }
     }
 
-    /// Photoelectric attenuation, cm2/g: powers of the energy through values of the NIST tables at 60 to 200 keV.
+    /// Returns the photoelectric attenuation in cm2/g, from power laws fitted to NIST values at 60 to 200 keV.
     fn photoelectric(self, energy_kev: f64) -> f64 {
         let ratio = 100.0 / energy_kev;
         match self {
             Self::Iron => 0.22 * libm::pow(ratio, 3.0),
-            // Below the K edge at 88 keV the innermost electrons do not take part.
+            // Below the K edge at 88 keV, K-shell electrons do not contribute.
             Self::Lead => 5.3 * libm::pow(ratio, 2.6) * if energy_kev < 88.0 { 0.25 } else { 1.0 },
         }
     }
 }
 
-/// Total cross-section of an electron for Compton scattering, barn.
+/// Returns the total Compton cross-section of an electron, in barns.
 fn klein_nishina_barn(energy_kev: f64) -> f64 {
     // 2 pi r_e^2.
     const SCALE: f64 = 0.498_9;

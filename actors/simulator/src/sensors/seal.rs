@@ -1,7 +1,8 @@
-//! The seal on the doors as the number camera sees it.
+//! Simulates the OCR camera's reading of the door seal.
 //!
-//! Which seal is on the box is drawn here: whoever hides drugs breaks it and often closes the doors again, sometimes with a copy
-//! that nobody can tell; a swapped box has its own seal. Honest boxes carry another seal than declared now and then.
+//! The seal's true state is also generated here. Drug smugglers break the seal and often reseal the doors, sometimes
+//! with an undetectable copy. A swapped container has its own seal. Even compliant containers occasionally have a
+//! different seal than declared.
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
@@ -11,14 +12,14 @@ use super::recognition::misread;
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// Of a thousand passes, those in which the camera sees the doors.
+/// Share of passes in which the doors are visible to the camera.
 const SEEN_PERMILLE: u32 = 850;
-/// Of a thousand seals seen, those whose number cannot be read.
+/// Share of visible seals whose number is unreadable.
 const UNREADABLE_PERMILLE: u32 = 80;
-/// Of a thousand that are read, those read wrongly.
+/// Share of readable seals that are misread.
 const WRONG_PERMILLE: u32 = 50;
 
-/// Of a thousand containers, those with another seal than declared, and those whose seal is broken or gone.
+/// Rates of seal anomalies, per thousand containers.
 struct Habit {
     other: u32,
     open: u32,
@@ -29,7 +30,7 @@ const NARCOTICS: Habit = Habit { other: 230, open: 50 };
 const UNDECLARED: Habit = Habit { other: 80, open: 20 };
 const SWAPPED: Habit = Habit { other: 900, open: 10 };
 
-/// What the camera makes of the seal; none if it does not see the doors, or no seal is declared.
+/// Returns the camera's seal reading, or `None` if the doors are not visible or no seal is declared.
 pub(super) fn look(seed: u64, visit: &Visit) -> Option<SealReading> {
     let declared = visit.announcement.manifest.seals.first()?;
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Ocr, SampleNo(2));

@@ -1,7 +1,7 @@
-//! The trace detector: an ion mobility spectrometer that a swab of the container is put into, once for ions of each sign.
+//! Simulates the trace detector: an ion mobility spectrometer that analyses a container swab once per ion polarity.
 //!
-//! Drift times come from field, length, temperature and pressure of the tube; peaks are as wide as gate and diffusion make
-//! them (H. E. Revercomb and E. A. Mason, Anal. Chem. 47 (1975) 970) and have a tail.
+//! Drift times follow from the tube's field, length, temperature and pressure. Peak widths follow from the gate time
+//! and diffusion (H. E. Revercomb and E. A. Mason, Anal. Chem. 47 (1975) 970), and peaks have a tail.
 
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::id::SampleNo;
@@ -10,29 +10,28 @@ use portcullis_domain::reading::{Calibrant, CalibratedIon, DriftSpectrum, IonMob
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// Drift length, centimetres, and voltage along it.
 const LENGTH_CM: f64 = 7.0;
 const VOLTS: f64 = 2_000.0;
-/// What the instrument takes for granted when it says where its calibrant should be: kelvins and millibars.
+/// Temperature and pressure that the instrument assumes when it reports the calibrant's expected drift time.
 const USUAL_K: f64 = 373.0;
 const USUAL_MBAR: f64 = 1_013.0;
-/// How long the gate is open, nanoseconds.
+/// Time for which the ion gate is open.
 const GATE_NS: f64 = 180_000.0;
-/// The tail of a peak, relative to its drift time.
+/// Time constant of a peak's tail, relative to its drift time.
 const TAIL: f64 = 0.003;
 const STEP_NS: u32 = 20_000;
 const POINTS: u32 = 1_400;
 const FULL_SCALE: u32 = 65_535;
-/// Of a thousand containers with a threat, those with enough of it on the outside.
+/// Share of containers with a threat that have a detectable trace on the outside.
 const LEAVES_TRACE_PERMILLE: u32 = 600;
-/// Of ten thousand honest ones, those with a substance on them all the same.
+/// Share of containers that are innocently contaminated with a target substance.
 const HANDLED_PER_10_000: u64 = 60;
-/// Of a thousand swabs, those with something harmless that makes an ion.
+/// Share of swabs with a harmless substance that produces a peak.
 const HARMLESS_PERMILLE: u32 = 150;
-/// Of a thousand blanks, those of an instrument that was not clean.
+/// Share of blanks that show residue left in the instrument.
 const DIRTY_PERMILLE: u32 = 15;
 
-/// Reduced mobilities as this instrument sees them, cm²/(V s), with how often each is what there is.
+/// Each entry is the reduced mobility on this instrument in cm²/(V s), the relative frequency and the name.
 const NARCOTICS: [(f64, u32, &str); 3] = [
     (1.160, 14, "cocaine"),
     (1.041, 3, "heroin"),
@@ -45,12 +44,12 @@ const EXPLOSIVES: [(f64, u32, &str); 4] = [
     (1.339, 2, "nitroglycerin"),
 ];
 
-/// What an instrument looks for with ions of one sign.
+/// The target substances and reference ions for one polarity.
 struct Mode {
     family: ThreatFamily,
     substances: &'static [(f64, u32, &'static str)],
     calibrant: (&'static str, f64),
-    /// Reduced mobility of the ions that are always there.
+    /// Reduced mobility of the reactant ions, which are always present.
     reactant: f64,
 }
 
@@ -71,7 +70,7 @@ fn mode(polarity: Polarity) -> Mode {
     }
 }
 
-/// The sign of the ions of a sample: positive first.
+/// Returns the ion polarity of a sample: positive for sample 1, negative for sample 2.
 fn polarity(sample: SampleNo) -> Option<Polarity> {
     match sample.0 {
         1 => Some(Polarity::Positive),
@@ -83,7 +82,7 @@ fn polarity(sample: SampleNo) -> Option<Polarity> {
 pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: SwabPurpose) -> Option<IonMobility> {
     let polarity = polarity(sample)?;
     let mode = mode(polarity);
-    // What is on the swab and in the instrument belongs to the pass; blank and swab share the second.
+    // Swab contents and instrument residue are drawn per pass, so that the blank and the swab show the same residue.
     let mut of_pass = Noise::of_pass(seed, &visit.equipment, Modality::Trace);
     let weather = (of_pass.range(0.97, 1.03), of_pass.range(0.995, 1.005));
     let mut peaks = Vec::new();
@@ -97,11 +96,11 @@ pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: Swab
             peaks.extend(left.into_iter().filter(|_| purpose == SwabPurpose::Sample));
         }
     }
-    // A number of its own for each analysis of a pass.
+    // Each analysis in a pass gets a unique number.
     let number = SampleNo(sample.0 * 2 + u32::from(purpose == SwabPurpose::Blank));
     let mut noise = Noise::of_reading(seed, &visit.equipment, Modality::Trace, number);
     let all: f64 = peaks.iter().map(|(_, height)| height).sum();
-    // Charge that the substances take is missing in the reactant ions.
+    // Substances take their charge from the reactant ions, which lowers the reactant peak.
     peaks.push((mode.reactant, 9_000.0 / (1.0 + all / 9_000.0)));
     peaks.push((mode.calibrant.1, noise.range(1_500.0, 3_000.0)));
     let tube = Tube {
@@ -135,13 +134,14 @@ pub(super) fn analysis(seed: u64, visit: &Visit, sample: SampleNo, purpose: Swab
     })
 }
 
-/// Mobility and height of a substance that the instrument looks for.
+/// Returns the mobility and peak height of a random target substance.
 fn substance(noise: &mut Noise, mode: &Mode) -> (f64, f64) {
     let chosen = noise.pick(mode.substances, |substance| substance.1);
     (chosen.map_or(1.2, |substance| substance.0), noise.spread(80.0, 3_000.0))
 }
 
-/// What a swab picks up from the outside of the container. Draws the same number of values whatever is there.
+/// Returns the peaks of the substances that a swab collects from the container's exterior. Always consumes the same
+/// number of random values.
 fn left_on_swab(noise: &mut Noise, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)> {
     let threat = visit.truth.families.contains(&mode.family);
     let left = noise.chance(LEAVES_TRACE_PERMILLE);
@@ -159,23 +159,23 @@ fn left_on_swab(noise: &mut Noise, visit: &Visit, mode: &Mode) -> Vec<(f64, f64)
     peaks
 }
 
-/// A drift tube in its weather.
+/// A drift tube at a given temperature and pressure.
 struct Tube {
     kelvins: f64,
     millibars: f64,
 }
 
 impl Tube {
-    /// Drift time of an ion of this reduced mobility, nanoseconds.
+    /// Returns the drift time of an ion with the given reduced mobility.
     fn drift_ns(&self, reduced_mobility: f64) -> f64 {
         let mobility = reduced_mobility * (1_013.25 / self.millibars) * (self.kelvins / 273.15);
         LENGTH_CM * LENGTH_CM / (mobility * VOLTS) * 1e9
     }
 
     fn spectrum(&self, noise: &mut Noise, peaks: &[(f64, f64)]) -> Vec<u32> {
-        /// Full width at half maximum of a normal peak over its standard deviation.
+        /// Full width at half maximum of a Gaussian, in standard deviations.
         const FWHM: f64 = 2.354_82;
-        /// Boltzmann's constant over the charge of an electron, volts a kelvin.
+        /// Boltzmann's constant divided by the elementary charge.
         const VOLTS_PER_KELVIN: f64 = 8.617e-5;
         let spread = 16.0 * VOLTS_PER_KELVIN * self.kelvins * std::f64::consts::LN_2 / VOLTS;
         let shaped: Vec<[f64; 4]> = peaks
@@ -203,7 +203,7 @@ impl Tube {
     }
 }
 
-/// A normal peak with an exponential tail, of height about 1.
+/// Evaluates a Gaussian peak with an exponential tail. The height is about 1.
 fn tailed(off: f64, sigma: f64, tail: f64) -> f64 {
     if off < -8.0 * sigma || off > 8.0 * sigma + 30.0 * tail {
         return 0.0;

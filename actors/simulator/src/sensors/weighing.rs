@@ -1,4 +1,4 @@
-//! The weighbridge: a scale for axles that the truck rolls over.
+//! Simulates the weighbridge, a weigh-in-motion axle scale.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
@@ -8,15 +8,14 @@ use super::axles;
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// Step of the scale, kilograms.
 const STEP_KG: f64 = 20.0;
-/// Of a thousand weighings, those with a vehicle whose own mass is registered.
+/// Share of weighings in which the vehicle's unladen mass is registered.
 const VEHICLE_KNOWN_PERMILLE: u32 = 930;
-/// Of a thousand scales' answers, those that state an uncertainty.
+/// Share of weighings that report an uncertainty.
 const SIGMA_STATED_PERMILLE: u32 = 900;
-/// Fuel, driver and belongings since the vehicle was registered, standard deviation in kilograms.
+/// Standard deviation of the vehicle's mass from its registered value, due to fuel, driver and belongings.
 const VEHICLE_DRIFT_KG: f64 = 90.0;
-/// Of a thousand weighings, those in which the sensor of one axle is dead.
+/// Share of weighings in which one axle reads zero because of a sensor failure.
 const AXLE_DEAD_PERMILLE: u32 = 2;
 
 pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
@@ -35,7 +34,7 @@ pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
     let vehicle_kg = visit.truck.mass_g as f64 / 1_000.0 + VEHICLE_DRIFT_KG * noise.normal();
     let vehicle_known = noise.chance(VEHICLE_KNOWN_PERMILLE);
     let sigma_stated = noise.chance(SIGMA_STATED_PERMILLE);
-    // What the whole is off, each axle is off too; each has its own error besides.
+    // Every axle shares the relative error of the gross mass and also has an independent error.
     let off = gross_mass_kg / gross_kg;
     let mut load_noise = Noise::of_pass(seed, &visit.equipment, Modality::Weighbridge);
     let mut axles_kg: Vec<u32> = axles::carried_kg(visit, &mut load_noise)
@@ -60,8 +59,10 @@ pub(super) fn weigh(seed: u64, visit: &Visit) -> Weighing {
     }
 }
 
-/// Standard deviation relative to the mass. Published limits hold for 95 %: 0.2 to 0.5 % at 2 to 5 km/h, 1 to 2 % at
-/// 10 to 30 km/h, 6 % at road speed; half of them is one standard deviation. Linear in between.
+/// Returns the standard deviation relative to the mass, interpolated linearly by speed.
+///
+/// Published 95 % limits are 0.2 to 0.5 % at 2 to 5 km/h, 1 to 2 % at 10 to 30 km/h and 6 % at road speed. The standard
+/// deviation is half the limit.
 fn relative_sigma(speed_mm_s: u32) -> f64 {
     const POINTS: [(f64, f64); 5] = [
         (560.0, 0.001),

@@ -1,8 +1,8 @@
-//! What several tests need.
+//! Shared test helpers.
 
 use portcullis_simulator::{PortOptions, PortPlan};
 
-/// A plan with default options.
+/// Creates a plan with default options.
 pub(crate) fn plan(seed: u64, containers: u32) -> PortPlan {
     PortPlan::new(seed, containers, PortOptions::for_terminal("T1").unwrap())
 }

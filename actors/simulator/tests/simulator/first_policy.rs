@@ -1,5 +1,5 @@
-//! With the defaults, a plain reading of the devices and the first policy, most containers go, some are looked at and a
-//! few are opened. The interpretation here is a rough one of its own: it guards the defaults of the simulated world.
+//! Guards the default scenario: under the initial policy, most containers are released, some are reviewed and a few are
+//! examined. The test uses its own simplified interpreters.
 
 use std::collections::BTreeMap;
 
@@ -84,13 +84,13 @@ fn radiation(source: &ReadingSource, visit: &Visit) -> Evidence {
                 worst = worst.max((gamma - background.0) / background.0.sqrt());
                 neutrons += counts(&counted, RadiationKind::Neutron);
                 expected += background.1;
-                // In between it may be the goods; no goods are as strong as the last.
+                // Naturally radioactive goods can explain the middle range, but not the top range.
                 let weight = match worst {
                     ..5.0 => -300 * i32::try_from(sample.0).unwrap(),
                     ..150.0 => 15_000,
                     _ => 30_000,
                 };
-                // Before the whole vehicle went through, nobody may say that there is nothing.
+                // The evidence is inconclusive until the whole vehicle has passed.
                 let through = sample.0 == visit.pass_samples();
                 let ability = if through { Ability::Clear } else { Ability::Shielded };
                 steps.push(step(sample.0, ability, ThreatFamily::Nuclear, weight));

@@ -1,4 +1,4 @@
-//! One small port, pinned: every change of the simulated world shows here.
+//! Golden test that pins the digests of one small port, to detect any change in the simulation.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
@@ -62,7 +62,7 @@ fn put_content(out: &mut Vec<u8>, content: &ReadingContent) {
         | ReadingContent::Opaque(_)
         | ReadingContent::Gases(_)
         | ReadingContent::IonMobility(_) => {
-            unreachable!("no device of a simulated lane sends it")
+            unreachable!("no device in the basic outfit sends this reading type")
         }
     }
 }
@@ -103,7 +103,7 @@ fn the_same_seed_gives_the_same_port_for_ever() {
     assert_eq!(
         announced(&plan).to_string(),
         "ceafbf310a40776472e8e9ae666cfd19d4f4c6e067f32976b2a5b3e34f740468",
-        "announcements changed; they do too when the canonical bytes of a manifest change"
+        "the announcements or the canonical encoding of a manifest changed"
     );
     assert_eq!(
         true_and_read(&plan).to_string(),

@@ -1,5 +1,6 @@
-//! Simulated passes through the magnetometer arch, with the noise that a diamond (NV) magnetometer recorded beside a lift.
-//! A sample of the recording, a tenth of a second, goes to each sample of a pass: the truck moves at 4 km/h.
+//! Tests the magnetometer interpreter on simulated passes with real noise, recorded by a diamond (NV) magnetometer next
+//! to a lift. Each 0.1 s sample of the recording is added to one sample of a pass, which corresponds to a truck speed
+//! of 4 km/h.
 
 use portcullis_detectors::magnetometer;
 use portcullis_domain::evidence::{Ability, ThreatFamily};
@@ -8,24 +9,24 @@ use portcullis_domain::reading::MagneticProfile;
 use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
 use portcullis_test_support::outside_xz;
 
-/// The recording's noise in one sample, as a device would state it.
+/// The recording's noise per sample, as a device would report it.
 const STATED_PT: u32 = 7_000;
-/// From this weight for weapons on, a pass counts as an alarm; milli-decibans.
+/// A weapons weight above this value, in milli-decibans, counts as an alarm.
 const ALARM: i32 = 1_000;
 
-/// How the recording reaches the sensors.
+/// How the recorded noise is added to the sensors.
 #[derive(Debug, Clone, Copy)]
 enum Added {
     Nothing,
-    /// One stretch for all, from 0.9 to 1.1 times as strong: interference from nearby.
+    /// All sensors get the same segment, scaled by 0.9 to 1.1. Models nearby interference.
     Shared,
-    /// Another stretch for each, and the sensors state their noise: an arch of such sensors.
+    /// Each sensor gets its own segment and reports the recording's noise level. Models an arch of NV sensors.
     Own,
-    /// The same, but they state the noise of the simulated ones.
+    /// Like `Own`, but the sensors report the simulator's lower noise level.
     Understated,
 }
 
-/// Field vectors, picotesla.
+/// Recorded field vectors, in picotesla.
 struct Recording(Vec<[f64; 3]>);
 
 impl Recording {
@@ -38,7 +39,7 @@ impl Recording {
         Some(Self(text.lines().skip(1).map(field).collect()))
     }
 
-    /// Adds the part along the Earth's field, which is what a total-field sensor shows.
+    /// Adds the recording's component along the Earth's field, which is what a total-field sensor measures.
     fn add(&self, profile: &mut MagneticProfile, added: Added, pass: usize) {
         let earth = profile.earth_pt.map(f64::from);
         let strength = earth.iter().map(|part| part * part).sum::<f64>().sqrt();
@@ -65,19 +66,19 @@ impl Recording {
     }
 }
 
-/// Passes, by what became of them.
+/// Number of passes with each outcome.
 #[derive(Debug, Default)]
 struct Tally {
     alarms: usize,
-    /// An officer is shown a dipole.
+    /// Passes with a magnetic dipole finding.
     dipoles: usize,
-    /// The weight speaks against weapons by 2 dB or more.
+    /// Passes with at least 2 dB of evidence against weapons.
     cleared: usize,
     degraded: usize,
     blind: usize,
 }
 
-/// Food, wood, paper or clothing, which explain no iron.
+/// Returns whether all goods are food, wood, paper or clothing, which should contain no iron.
 fn is_plain(visit: &&Visit) -> bool {
     let goods = &visit.announcement.manifest.goods;
     let chapter = |code: &str| code.get(..2).and_then(|two| two.parse::<u32>().ok());
@@ -85,7 +86,7 @@ fn is_plain(visit: &&Visit) -> bool {
     !goods.is_empty() && chapters.all(|chapter| matches!(chapter, Some(1..=24 | 44..=63)))
 }
 
-/// So many containers of plain goods, all with weapons or all without.
+/// Interprets `passes` containers of iron-free goods. If `armed`, all of them conceal weapons; otherwise none does.
 fn tally(recording: &Recording, added: Added, armed: bool, passes: usize, seed: u64) -> Tally {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     (options.threat_permille, options.swapped_permille) = ([0; 6], 0);

@@ -1,4 +1,5 @@
-//! The simulated port: what comes to it, how its devices respond, and what the interpreters make of that.
+//! Integration tests for the port simulator: traffic, sensor responses, and the interpreters' results on simulated
+//! readings.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod common;

@@ -1,4 +1,4 @@
-//! A reading depends on seed, container, modality and sample, and on nothing else.
+//! Checks that a reading depends only on the seed, container, modality and sample number.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,16 +16,16 @@ const CONTAINERS: u32 = 12;
 
 static PLAN: LazyLock<PortPlan> = LazyLock::new(|| plan(SEED, CONTAINERS));
 
-/// All but the X-ray portal: images are slow to make, and have tests of their own.
+/// Returns all modalities except radiography, which is slow to render and tested separately.
 fn modalities() -> impl Iterator<Item = Modality> {
     let all = Outfit::Full.modalities().iter().copied();
     all.filter(|modality| *modality != Modality::Radiography)
 }
 
-/// Visit, device, and how many readings of the device come before.
+/// Visit index, device index, and position in that device's readings.
 type Key = (u32, usize, usize);
 
-/// Every reading of every container, taken in the natural order.
+/// All readings of all containers, generated sequentially.
 static READINGS: LazyLock<BTreeMap<Key, ReadingContent>> = LazyLock::new(|| {
     let source = ReadingSource::new(SEED, Outfit::Full);
     let mut readings = BTreeMap::new();
@@ -39,7 +39,7 @@ static READINGS: LazyLock<BTreeMap<Key, ReadingContent>> = LazyLock::new(|| {
     readings
 });
 
-/// Takes one reading on its own.
+/// Generates a single reading in isolation.
 fn read(source: &ReadingSource, (index, device, position): Key) -> Option<ReadingContent> {
     let visit = &PLAN.visits()[index as usize];
     source
@@ -51,7 +51,8 @@ fn read(source: &ReadingSource, (index, device, position): Key) -> Option<Readin
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(64) })]
 
-    /// Lanes are devices of their own, each with its own history; attempts are repetitions, broken off anywhere.
+    /// Each lane is a separate `ReadingSource` with its own history. Repetitions model passes that are aborted at any
+    /// point and retried.
     #[test]
     fn any_order_any_repetition_and_any_lane_give_the_same_readings(
         calls in proptest::collection::vec((0_usize..4, any::<proptest::sample::Index>(), 0_usize..3), 1..60),
@@ -93,7 +94,7 @@ fn another_seed_another_container_and_another_sample_have_other_noise() {
     let at = |source: &ReadingSource, sample| source.sensors().radiation(visit, SampleNo(sample)).unwrap();
     assert_ne!(at(&source, 1), at(&other, 1));
     assert_ne!(at(&source, 1), at(&source, 2));
-    // The same vehicle and content under another number.
+    // The same vehicle and contents with a different container number.
     let mut twin = visit.clone();
     twin.equipment = PLAN.visits()[1].equipment.clone();
     assert_ne!(source.sensors().weighing(visit), source.sensors().weighing(&twin));

@@ -1,4 +1,4 @@
-//! What comes to the port.
+//! Tests the container traffic that `PortPlan` generates.
 
 use std::collections::BTreeSet;
 
@@ -75,7 +75,7 @@ fn shares_of_cargo_are_those_of_a_real_port() {
         0.42,
     );
     within(
-        "odd number",
+        "irregular container number",
         share(&plan, |v| !v.equipment.findings().is_empty()),
         0.01,
         0.022,

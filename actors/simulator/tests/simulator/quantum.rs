@@ -1,4 +1,4 @@
-//! What the interpreters make of the simulated resonance station and magnetometer arch, whose models they do not share.
+//! Tests the NQR and magnetometer interpreters against the simulator's independent sensor models.
 
 use portcullis_detectors::{Interpretation, magnetometer, nqr::NqrInterpreter};
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
@@ -9,7 +9,7 @@ use portcullis_simulator::{PortOptions, PortPlan, Sensors, Visit};
 
 const SEED: u64 = 11;
 
-/// A port in which so many of a thousand containers hide a threat of one family, and no other threat is about.
+/// Creates a plan whose only threat is `family`, at a rate of `permille` per thousand containers.
 fn plan(family: ThreatFamily, permille: u32, containers: u32) -> PortPlan {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     options.threat_permille = [0; 6];
@@ -79,9 +79,9 @@ fn packages_taken_out_show_their_explosives_and_harmless_ones_show_none() {
         (results, found)
     };
     let (_, found) = taken_out(1_000, 40);
-    // One load in five is in tins, and some is too little.
+    // One load in five is shielded by a tin, and some quantities are too small to detect.
     assert!((24..=36).contains(&found), "{found} of 40");
-    // At most one false line in a thousand readings is stated; there are 300.
+    // The claimed rate is at most one false line per thousand readings; this run has 300 readings.
     let (results, found) = taken_out(0, 100);
     assert!(found <= 2, "{found} of 100");
     let against = results
@@ -93,7 +93,7 @@ fn packages_taken_out_show_their_explosives_and_harmless_ones_show_none() {
 
 fn plain(visit: &&Visit) -> bool {
     let goods = &visit.announcement.manifest.goods;
-    // Food, wood, paper, clothing: chapters that hold no iron.
+    // The tariff chapters for food, wood, paper and clothing.
     let chapter = |code: &str| code.get(..2).and_then(|two| two.parse::<u32>().ok()).unwrap_or(99);
     !goods.is_empty()
         && goods
@@ -108,7 +108,7 @@ fn arms_among_plain_goods_stand_out_and_plain_goods_do_not() {
         magnetometer::interpret(&profile, &visit.announcement.manifest)
     };
     let weight = |result: &Interpretation| result.weights.of(ThreatFamily::Weapons);
-    // A few boxes are too short to tell their middle from their ends; then the view says so.
+    // A few containers are too short to separate the middle from the ends, and are reported as shielded.
     let seen = |result: &Interpretation| result.ability != Ability::Shielded;
     let armed = plan(ThreatFamily::Weapons, 1_000, 120);
     let crates = armed

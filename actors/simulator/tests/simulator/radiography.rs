@@ -1,4 +1,4 @@
-//! Images of the simulated portal, interpreted: what is recovered of what is really there.
+//! Tests the radiography interpreter against the ground truth of simulated block-cargo images.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::radiography::RadiographyInterpreter;
@@ -11,7 +11,7 @@ use crate::common::plan;
 
 const SEED: u64 = 11;
 
-/// The image of a visit, up to this share of its columns.
+/// Feeds the first `share` of a visit's image columns to a new interpreter.
 fn look(seed: u64, visit: &Visit, share: f64) -> RadiographyInterpreter {
     let sensors = Sensors::new(seed).with_cargo(Cargo::Blocks);
     let mut interpreter = RadiographyInterpreter::new();
@@ -28,7 +28,7 @@ fn interpret(seed: u64, visit: &Visit) -> Interpretation {
     look(seed, visit, 1.0).interpret(&visit.announcement.manifest)
 }
 
-/// An honest visit with these goods alone.
+/// Returns a copy of `visit` with no threats and a single goods item.
 fn loaded_with(visit: &Visit, code: &str, kg: u64) -> Visit {
     let mut visit = visit.clone();
     visit.truth.concealed.clear();
@@ -78,7 +78,7 @@ fn codes(result: &Interpretation) -> Vec<FindingCode> {
 
 #[test]
 fn the_mass_of_goods_that_the_beam_gets_through_is_recovered_within_five_percent() {
-    // None of these is a material of the interpreter's tables, which hold water, carbon, aluminium and iron.
+    // None of these materials is in the interpreter's tables, which cover water, carbon, aluminium and iron.
     let visits = dry(8);
     let goods = [
         "100630", "090111", "610910", "390120", "080390", "870899", "220421", "440711",
@@ -91,7 +91,7 @@ fn the_mass_of_goods_that_the_beam_gets_through_is_recovered_within_five_percent
         let error = kg / 12_000.0 - 1.0;
         let result = view.interpret(&visit.announcement.manifest);
         eprintln!("{code}: {:+.1} %, {:?}", error * 100.0, result.ability);
-        // Where it does not get through there is more than can be told.
+        // If the beam does not penetrate the load, the estimate is only a lower bound.
         if result.ability != Ability::Clear {
             assert!(error < 0.05, "{code}: {kg:.0} kg");
             continue;
@@ -118,7 +118,7 @@ fn a_third_more_than_declared_weighs_for_undeclared_goods() {
     }
 }
 
-/// Of this many honest and loaded images, how many weigh more than nothing for narcotics.
+/// Scans each load with and without narcotics, and counts detections and false alarms.
 #[test]
 fn fifty_kilograms_of_powder_in_even_goods_stand_out() {
     const EACH: usize = 30;
@@ -185,7 +185,7 @@ fn bags_in_an_empty_container_are_seen_and_not_declared() {
 
 #[test]
 fn honest_containers_are_not_spoken_against_on_the_whole() {
-    // If the weights are right, their likelihood ratios are 1 on average without a threat.
+    // With calibrated weights, the mean likelihood ratio of threat-free containers is 1.
     let plan = plan(78, 60);
     let honest: Vec<_> = plan.visits().iter().filter(|visit| visit.truth.is_honest()).collect();
     let results: Vec<_> = honest.iter().map(|visit| interpret(78, visit)).collect();
@@ -219,7 +219,7 @@ fn arms_in_light_goods_are_dense() {
 #[test]
 fn half_a_pass_speaks_from_the_columns_that_came() {
     for visit in &dry(4) {
-        // Even goods, so that nothing stands out in either part.
+        // Use uniform goods, so that neither part of the image has anomalies.
         let visit = loaded_with(visit, "090111", 9_000);
         let whole = look(SEED, &visit, 1.0).interpret(&visit.announcement.manifest);
         let part = look(SEED, &visit, 0.6);

@@ -1,7 +1,7 @@
-//! People and arms in images of the simulated port, drawn as the port draws them, at a fixed rate of false alarms.
+//! Measures X-ray detection rates for people and weapons in regular simulated traffic, at a fixed false alarm rate.
 //!
-//! The alarm of each family is set so high that one in twenty honest containers of all kinds of goods reaches it, and then
-//! the containers are counted in which the threat is named. Containers whose load the beam does not get through count as missed.
+//! Each family's alarm threshold is set so that one in twenty compliant containers, across all kinds of goods, exceeds
+//! it. The tests then count the threats above that threshold. Loads that the beam does not penetrate count as missed.
 
 use std::sync::OnceLock;
 
@@ -10,12 +10,13 @@ use portcullis_domain::evidence::{ThreatFamily, Weights};
 use portcullis_domain::id::SampleNo;
 use portcullis_simulator::{Cargo, PortOptions, PortPlan, Sensors};
 
-/// One false alarm in so many honest containers.
+/// Number of compliant containers per false alarm.
 const FALSE_ALARMS_ONE_IN: usize = 20;
 const HONEST: u32 = 60;
 const THREATS: u32 = 30;
 
-/// What the images of so many containers weigh, if each hides this family, or none of them anything.
+/// Returns the X-ray weights of evidence for containers that all conceal the family `hidden`, or nothing if it is
+/// `None`.
 fn weights(seed: u64, containers: u32, hidden: Option<ThreatFamily>) -> Vec<Weights> {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     options.threat_permille = [0; 6];
@@ -44,7 +45,7 @@ fn honest() -> &'static [Weights] {
     HONEST_WEIGHTS.get_or_init(|| weights(5_001, HONEST, None))
 }
 
-/// Share of threats above the weight that one in twenty honest containers exceeds, and which speaks for the family.
+/// Returns the share of threats whose weight is both positive and above the alarm threshold.
 fn found(family: ThreatFamily, seed: u64) -> f64 {
     let mut without: Vec<i32> = honest().iter().map(|weights| weights.of(family)).collect();
     without.sort_unstable_by(|a, b| b.cmp(a));
@@ -57,10 +58,10 @@ fn found(family: ThreatFamily, seed: u64) -> f64 {
         .sum::<f64>()
         / without.len() as f64;
     eprintln!(
-        "{family}: {found} of {THREATS} above {alarm}; honest: mean ratio {mean_ratio:.2}, highest {:?}",
+        "{family}: {found} of {THREATS} above {alarm}; compliant: mean ratio {mean_ratio:.2}, highest {:?}",
         &without[..6]
     );
-    // If the weights are right, likelihood ratios are 1 on average without a threat.
+    // With calibrated weights, the mean likelihood ratio of threat-free containers is 1.
     assert!(mean_ratio < 1.5, "{family}: {mean_ratio}");
     found as f64 / f64::from(THREATS)
 }

@@ -1,4 +1,4 @@
-//! X-ray images of realistic cargo against the truth about them, without any interpreter.
+//! Checks X-ray images of realistic cargo against their ground truth, without using an interpreter.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,7 @@ fn strips(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<ImageStri
     source.readings(view, visit).map(strip).collect()
 }
 
-/// Transmission, by column and row.
+/// Returns the image as transmissions, indexed by column and then row.
 fn image(source: ReadingSource, view: Modality, visit: &Visit) -> Vec<Vec<f64>> {
     let mut columns = Vec::new();
     for strip in strips(source, view, visit) {
@@ -49,7 +49,7 @@ fn mean(image: &[Vec<f64>], area: &PixelBox) -> f64 {
     pixels.sum::<f64>() / (area.columns.len() * area.rows.len()) as f64
 }
 
-/// Visits of empty containers whose size and type code begins so.
+/// Returns `count` visits of empty containers whose size and type code starts with `size_type`.
 fn empty(size_type: &str, count: usize) -> Vec<Visit> {
     let plan = plan(SEED, 600);
     let fits =
@@ -116,7 +116,8 @@ fn scanners_differ() {
 
 #[test]
 fn pixels_are_about_as_dark_as_the_mass_of_the_goods_makes_them() {
-    /// Of cellulose in these beams, cm²/g. It is only a mean: the thicker a load, the harder the beam.
+    /// Mass attenuation of cellulose for each view, in cm²/g. Only an average, because the beam hardens in thicker
+    /// loads.
     const ATTENUATION: [f64; 2] = [0.049, 0.040];
     let laden = plan(SEED, 20)
         .visits()

@@ -1,4 +1,4 @@
-//! How the devices respond to what is really there.
+//! Checks the simulated sensor responses against the ground truth.
 
 use portcullis_detectors::radiation::PortalInterpreter;
 use portcullis_domain::finding::FindingCode;
@@ -12,7 +12,7 @@ use crate::common::plan;
 
 const SEED: u64 = 7;
 
-/// Counts a second of live time, all detectors of a kind together.
+/// Returns the counts per second of live time, summed over all detectors of `kind`.
 fn rate(sample: &RadiationSample, kind: RadiationKind) -> f64 {
     sample
         .detectors
@@ -33,7 +33,7 @@ fn complete(sensors: Sensors, visit: &Visit) -> bool {
     sensors.radiation(visit, SampleNo(1)).unwrap().detectors.len() == 6
 }
 
-/// Gamma rate relative to background at the sample in the middle of the box, mean over visits.
+/// Returns the gamma rate relative to background at the middle of the container, averaged over the selected visits.
 fn middle(plan: &PortPlan, chosen: impl Fn(&Visit) -> bool) -> f64 {
     let sensors = Sensors::new(SEED);
     let background = rate(&sensors.background(), RadiationKind::Gamma);
@@ -46,7 +46,7 @@ fn middle(plan: &PortPlan, chosen: impl Fn(&Visit) -> bool) -> f64 {
             rate(&sensors.radiation(visit, sample).unwrap(), RadiationKind::Gamma) / background
         })
         .collect();
-    assert!(rates.len() > 20, "only {} visits to look at", rates.len());
+    assert!(rates.len() > 20, "only {} matching visits", rates.len());
     rates.iter().sum::<f64>() / rates.len() as f64
 }
 
@@ -110,7 +110,8 @@ fn plastic_panels_count_in_windows_and_are_shadowed_by_20_to_50_percent() {
     );
 }
 
-/// How many of the first `most` chosen visits raise a gamma alarm, how many an unexplained one, and how many there are.
+/// Interprets the first `limit` matching visits. Returns the numbers of gamma alarms, unexplained gamma alarms and
+/// visits.
 fn alarms(plan: &PortPlan, portal: Portal, most: usize, chosen: impl Fn(&Visit) -> bool) -> [usize; 3] {
     let sensors = Sensors::new(SEED).with_portal(portal);
     let background = [sensors.background()];
@@ -149,7 +150,7 @@ fn counts_scatter_like_poisson_counts() {
     let plan = plan(SEED, 1_500);
     let sensors = Sensors::new(SEED);
     let background = rate(&sensors.background(), RadiationKind::Gamma);
-    // At the first sample the vehicle hides almost nothing yet.
+    // In the first sample, the vehicle barely suppresses the background.
     let (mut sum, mut squares, mut n) = (0.0, 0.0, 0.0);
     for visit in plan.visits().iter().filter(|visit| visit.truth.sources.is_empty()) {
         let sample = sensors.radiation(visit, SampleNo(1)).unwrap();
@@ -231,7 +232,7 @@ fn neutrons_show_plutonium_unless_polyethylene_is_around_it() {
     }
     assert!(
         open.len() > 5 && !hidden.is_empty(),
-        "{} open, {} hidden",
+        "{} exposed, {} shielded",
         open.len(),
         hidden.len()
     );
@@ -252,7 +253,7 @@ fn about_one_pass_in_a_hundred_has_a_portal_with_a_fault() {
             sample.detectors.len() < 6 || sample.detectors.iter().any(|d| d.live_time_us == 0)
         })
         .count();
-    // Bursts, a quarter of all faults, do not show in the first sample's form.
+    // This check misses count bursts, which are a quarter of all faults.
     assert!((25..70).contains(&faulty), "{faulty}");
 }
 

@@ -1,4 +1,4 @@
-//! Swabs of simulated containers, interpreted: what is named, and how often wrongly.
+//! Tests the trace interpreter's detection and false alarm rates on simulated swabs.
 
 use portcullis_detectors::Interpretation;
 use portcullis_detectors::trace::TraceInterpreter;
@@ -24,7 +24,7 @@ fn interpret(visit: &Visit) -> Interpretation {
     interpreter.interpret()
 }
 
-/// The same visit with these threats and no others.
+/// Returns a copy of `visit` with exactly these threats.
 fn with(visit: &Visit, families: &[ThreatFamily]) -> Visit {
     let mut visit = visit.clone();
     visit.truth.families = families.iter().copied().collect();
@@ -59,7 +59,7 @@ fn half_of_all_threats_are_named_and_few_honest_containers() {
     }
     eprintln!("of {looks}: {found:?} found, {false_alarms:?} false alarms");
     for at in 0..2 {
-        // Six in ten leave a trace.
+        // Only 60 % of threats leave a trace.
         assert!(
             (0.5..0.7).contains(&(f64::from(found[at] as u32) / f64::from(looks))),
             "{found:?}"

@@ -1,5 +1,5 @@
-//! The scale and the camera of the simulated port, as the interpreters of weighings and numbers see them. The port has
-//! chassis, loads, misreadings and seals of its own.
+//! Tests the weighbridge and OCR interpreters against the simulator's independent models of chassis, loads, misreadings
+//! and seals.
 
 use portcullis_detectors::{ocr, weighbridge};
 use portcullis_domain::evidence::{Ability, ThreatFamily};
@@ -31,7 +31,7 @@ fn swapped_boxes_are_found_and_honest_ones_are_not_taken_for_them() {
     let (mut boxes, mut found, mut honest, mut accused, mut degraded) = (0, 0, 0, 0, 0);
     for visit in plan.visits() {
         let mut recognition = sensors.recognition(visit);
-        // The seal has a test of its own.
+        // Seals are tested separately.
         recognition.seal = None;
         let result = ocr::interpret(&[recognition], &visit.equipment, &visit.announcement.manifest);
         let weight = result.weights.of(ThreatFamily::Undeclared);
@@ -45,12 +45,12 @@ fn swapped_boxes_are_found_and_honest_ones_are_not_taken_for_them() {
             degraded += u32::from(result.ability != Ability::Clear);
         }
     }
-    eprintln!("swapped: {found} of {boxes} found; honest: {accused} of {honest} accused, {degraded} not seen clearly");
+    eprintln!("swapped: {found} of {boxes} found; compliant: {accused} of {honest} flagged, {degraded} degraded");
     assert!(
         boxes > 150 && f64::from(found) > 0.95 * f64::from(boxes),
         "{found} of {boxes}"
     );
-    // In two of a hundred the camera is wrong, in one it is blind.
+    // The camera misreads 2 % of numbers and cannot read 1 %.
     assert!(accused <= honest / 500, "{accused} of {honest}");
     assert!(
         (honest / 100..honest / 20).contains(&degraded),
@@ -96,7 +96,7 @@ fn axles_fit_the_whole_and_honest_loads_seldom_look_uneven() {
         uneven += u32::from(has(&result.findings, FindingCode::LoadUneven));
         rating += u32::from(has(&result.findings, FindingCode::MassOverRating));
     }
-    eprintln!("of {n} honest: {differ} axles differ, {silent} silent, {uneven} uneven, {rating} over rating");
+    eprintln!("of {n} compliant: {differ} axles differ, {silent} silent, {uneven} uneven, {rating} over rating");
     assert!(differ <= n / 500, "{differ}");
     assert!((1..n / 200).contains(&silent), "{silent}");
     assert!(uneven < n / 25, "{uneven}");
@@ -107,7 +107,7 @@ fn axles_fit_the_whole_and_honest_loads_seldom_look_uneven() {
 fn heavy_goods_hidden_behind_the_doors_move_the_centre_of_mass() {
     let mut plan = port(0, [0, 0, 0, 0, 0, 500]);
     let sensors = Sensors::new(SEED);
-    // The same weighing with and without its axles: what they add.
+    // Mean evidence that axle loads contribute: the difference between interpreting a weighing with and without them.
     let added = |plan: &PortPlan, honest: bool| {
         let added: Vec<f64> = plan
             .visits()
@@ -131,6 +131,6 @@ fn heavy_goods_hidden_behind_the_doors_move_the_centre_of_mass() {
     eprintln!("axles add {hidden:.0} with hidden goods, {honest:.0} without");
     assert!(hidden > honest + 200.0, "{hidden} {honest}");
     plan = port(0, [0; 6]);
-    // A tenth of a deciban more or less: chassis are not built as the interpreter takes them to be.
+    // Expect a bias of about 0.1 deciban, because the simulated chassis differ from the interpreter's model.
     assert!(added(&plan, true).abs() < 300.0);
 }

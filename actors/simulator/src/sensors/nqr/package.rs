@@ -1,4 +1,5 @@
-//! An unloaded package in the coil of an examination shed, which has more carriers and more time than that of a lane.
+//! Simulates the NQR check of an unloaded package in an examination shed, which uses more carriers and more time than a
+//! lane's check.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::reading::NqrWaveform;
@@ -7,7 +8,7 @@ use super::{CoilLoad, PICOVOLTS_PER_MOLE, SETTINGS, Sensitivity, Setting, Substa
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// How long echo trains are averaged at each carrier, seconds.
+/// Time over which echo trains are averaged at each carrier.
 const SECONDS: f64 = 10.0;
 
 const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, length: usize) -> Setting {
@@ -19,7 +20,8 @@ const fn setting(carrier_hz: u32, spacing_us: u32, echoes: u32, length: usize) -
     }
 }
 
-/// Each with the longest published T1 of its targets, seconds: a train is repeated after three times that.
+/// Spectrometer settings, each with the longest published T1 of its target substances, in seconds. Echo trains are 3 ×
+/// T1 apart.
 const PROGRAMME: [(Setting, f64); 7] = [
     (SETTINGS[0], 0.0111),
     (SETTINGS[1], 32.0),
@@ -30,20 +32,21 @@ const PROGRAMME: [(Setting, f64); 7] = [
     (setting(2_530_000, 400, 32, 16), 0.057),
 ];
 
-/// What is put into the coil.
+/// A package placed in the NQR coil.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Package {
-    /// Substances with their masses, kilograms.
+    /// Substances and their masses in kilograms.
     pub contents: Vec<(Substance, f64)>,
-    /// It is wrapped in metal, such as a tin.
+    /// Whether the package is enclosed in metal, such as a tin.
     pub in_metal: bool,
 }
 
 impl Package {
-    /// The package that an examiner takes from a container: one with narcotics, if any are hidden.
+    /// Returns the package that an examiner unloads from a container. It holds narcotics if the container conceals any.
     ///
-    /// Assumed: it has 5 to 30 kg of them; eight in ten loads are cocaine hydrochloride, one is cocaine base and one has no line;
-    /// one package in five is in metal; and one in twenty without narcotics has a look-alike.
+    /// Assumptions: such a package holds 5 to 30 kg of narcotics. 80 % of loads are cocaine hydrochloride, 10 % are
+    /// cocaine base and 10 % have no resonance line. 20 % of packages are enclosed in metal, and 5 % of packages
+    /// without narcotics hold a look-alike.
     pub fn unloaded(seed: u64, visit: &Visit) -> Self {
         let mut noise = Noise::of_port(seed, &format!("package of {}", visit.equipment));
         let (kg, in_metal) = (noise.spread(5.0, 30.0), noise.chance(200));
@@ -66,7 +69,8 @@ impl Package {
         }
     }
 
-    /// One reading for each of seven carriers. Seed and label decide the temperature (5 to 35 °C), the batch and all noise.
+    /// Returns one reading for each of the seven carriers. `seed` and `label` determine the temperature (5 to 35 °C),
+    /// the batch and all noise.
     pub fn readings(&self, seed: u64, label: &str) -> Vec<NqrWaveform> {
         let mut noise = Noise::of_port(seed, &format!("check of {label}"));
         let (kelvin, quality) = (noise.range(278.0, 308.0), noise.range(0.85, 0.97));
@@ -79,7 +83,8 @@ impl Package {
         let reading = |(setting, t1_s): &(Setting, f64)| {
             let train_s = f64::from(setting.echoes * setting.spacing_us) * 1e-6;
             let sensitivity = Sensitivity {
-                // At one Q factor, the signal rises with the square of the frequency, and thermal noise with its root.
+                // At a fixed Q factor, the signal grows with the square of the frequency and thermal noise with its
+                // square root.
                 per_mole: PICOVOLTS_PER_MOLE * libm::pow(f64::from(setting.carrier_hz) / 3.41e6, 1.5),
                 trains: libm::floor(SECONDS / (train_s + 3.0 * t1_s)).max(1.0),
             };

@@ -1,8 +1,8 @@
 //! Substances with their published resonance lines.
 //!
-//! The figures are those of the line tables of the US Naval Research Laboratory and of Case Western Reserve University, as
-//! compiled in doi:10.5281/zenodo.21016178. They are not read from the interpreter's table, so that an error in it shows. Where
-//! the tables have no figure, a comment says what is assumed.
+//! The values come from the line tables of the US Naval Research Laboratory and Case Western Reserve University, as
+//! compiled in doi:10.5281/zenodo.21016178. They are deliberately independent of the interpreter's table, so that
+//! errors there are detected. Values missing from the tables are marked as assumed.
 
 use crate::noise::Noise;
 
@@ -12,7 +12,7 @@ use crate::noise::Noise;
 pub enum Substance {
     /// Cocaine as the free base.
     CocaineBase,
-    /// The salt, as which most cocaine is shipped.
+    /// Cocaine salt, the form in which most cocaine is shipped.
     CocaineHydrochloride,
     /// An explosive.
     Rdx,
@@ -22,26 +22,26 @@ pub enum Substance {
     Petn,
     /// A fertiliser and an explosive.
     AmmoniumNitrate,
-    /// A medicine with a line near one of cocaine base.
+    /// A medicine with a line close to a cocaine base line.
     Carbamazepine,
-    /// A medicine with a line near one of RDX.
+    /// A medicine with a line close to an RDX line.
     Furosemide,
     /// A medicine with a line near the chlorine line of cocaine hydrochloride.
     Paracetamol,
-    /// An amino acid with a line inside one of cocaine hydrochloride.
+    /// An amino acid whose line overlaps a cocaine hydrochloride line.
     Asparagine,
     /// A salt of an amino acid with lines between those of cocaine hydrochloride and TNT.
     DiglycineHydrochloride,
 }
 
-/// One line at 297 K.
+/// A resonance line at 297 K.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Line {
     khz: f64,
     hz_per_kelvin: f64,
-    /// Full width at half height.
+    /// Full width at half maximum.
     pub(super) width_hz: f64,
-    /// Of the echo train.
+    /// Decay time of the echo train.
     pub(super) decay_ms: f64,
     pub(super) moles_per_kg: f64,
 }
@@ -65,7 +65,7 @@ impl Substance {
         Self::DiglycineHydrochloride,
     ];
 
-    /// Its usual name.
+    /// Returns the substance's common name.
     pub fn name(self) -> &'static str {
         match self {
             Self::CocaineBase => "cocaine base",
@@ -82,7 +82,8 @@ impl Substance {
         }
     }
 
-    /// Of each line: kilohertz, hertz per kelvin, width in hertz, T2 in milliseconds, and moles of its site in a kilogram.
+    /// Returns one row per line: frequency in kHz, temperature slope in Hz/K, width in Hz, T2 in ms, and moles of the
+    /// site per kilogram.
     fn published(self) -> &'static [[f64; 5]] {
         match self {
             Self::CocaineBase => &[[3_817.0, -55.0, 260.0, 81.0, 3.3], [3_718.0, -101.0, 270.0, 75.0, 3.3]],
@@ -92,7 +93,7 @@ impl Substance {
                 [2_530.0, -150.0, 20_000.0, 0.15, 2.23],
             ],
             Self::Rdx => &[[3_410.0, -60.0, 400.0, 6.2, 4.5], [3_458.0, -330.0, 540.0, 5.7, 4.5]],
-            // Not in the tables: the positions in common use, and the rest assumed.
+            // Not in the tables. The frequencies are the commonly used values; the rest is assumed.
             Self::Tnt => &[[842.0, -115.0, 260.0, 33.0, 2.2], [870.0, -112.0, 260.0, 28.0, 2.2]],
             Self::Petn => &[[890.0, -60.0, 400.0, 55.0, 12.6]],
             // The decay is assumed.
@@ -109,7 +110,8 @@ impl Substance {
         }
     }
 
-    /// The lines of one batch, each with its mass in kilograms. Crystals differ, and published figures are rounded.
+    /// Returns the lines of one batch, each paired with `kg`. They vary randomly because crystals differ and published
+    /// values are rounded.
     pub(super) fn batch(self, kg: f64, noise: &mut Noise) -> Vec<(Line, f64)> {
         let line = |&[khz, hz_per_kelvin, width_hz, decay_ms, moles_per_kg]: &[f64; 5]| Line {
             khz: khz + noise.range(-0.5, 0.5),

@@ -1,6 +1,6 @@
-//! Block cargo: flat, axis-aligned rectangles in a parallel beam, always by the same scanner.
+//! Renders block cargo: flat, axis-aligned rectangles in a parallel beam, with fixed scanner parameters.
 //!
-//! From above, the chassis under the floor is left out.
+//! The top view omits the chassis under the floor.
 
 mod stowage;
 
@@ -15,32 +15,32 @@ use super::{View, references};
 use crate::noise::{Noise, Normal};
 use crate::plan::Visit;
 
-/// Distance of two pixels at the object plane, millimetres.
+/// Pixel pitch at the object plane.
 const PIXEL_MM: f64 = 8.0;
-/// The beam is on from this far in front of the box to this far behind it, millimetres.
+/// Distance scanned in front of and behind the container.
 const AIR_MM: f64 = 304.0;
-/// Rows of air above the roof, rows of the roof, and rows of the floor.
+/// Image rows taken up by the air above the roof, the roof and the floor.
 const AIR_ROWS: u32 = 30;
 const ROOF_ROWS: u32 = 3;
 const FLOOR_ROWS: u32 = 6;
-/// Quanta that one pixel counts in open beam.
+/// Photons per pixel in the unattenuated beam.
 const OPEN_QUANTA: f64 = 400_000.0;
-/// Noise of the electronics, in quanta. Where so few arrive that their number is not normal, it drowns them.
+/// Electronic noise dominates wherever photon counts are too low for the normal approximation.
 const ELECTRONIC_QUANTA: f64 = 24.0;
-/// Scattered quanta that reach a pixel: of all that come through to its column, and of the open beam.
+/// Scatter per pixel, as fractions of the column's mean transmission and of the open beam.
 const SCATTER_OF_COLUMN: f64 = 2e-4;
 const SCATTER_OF_BEAM: f64 = 1e-5;
-/// The beam wanders by this much, and forgets it over some fifty columns.
+/// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
 const BEAM_DRIFT: f64 = 0.01;
 const BEAM_MEMORY: f64 = 0.98;
 
-/// The image of one container: what is the same for all its strips is worked out once.
+/// Renders one container's image. Holds the precomputed state that all strips share.
 pub(crate) struct BlockScan<'a> {
     view: View,
     seed: u64,
     visit: &'a Visit,
     stowage: Stowage,
-    /// Rows of the load.
+    /// Number of image rows in the cargo space.
     load_rows: u32,
     references: References,
     film: Film,
@@ -65,7 +65,7 @@ impl<'a> BlockScan<'a> {
         }
     }
 
-    /// The columns that pass the beam in one second; none while no part of the image is before it.
+    /// Returns the columns scanned during a one-second sample, or `None` if no part of the image is in the beam.
     pub(crate) fn strip(&mut self, sample: SampleNo) -> Option<ImageStrip> {
         let Self { visit, stowage, .. } = self;
         let column_of = |front_mm: f64| {
@@ -95,13 +95,13 @@ impl<'a> BlockScan<'a> {
         })
     }
 
-    /// Column after column, each from the top down.
+    /// Renders `columns` in column-major order, top row first.
     fn pixels(&mut self, sample: SampleNo, columns: Range<u32>) -> Vec<u16> {
         let mut noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
         let normal = Normal::new();
         let references = &self.references;
         let height = references.dark.len();
-        // Where the beam has wandered to by now must not depend on the samples before: it starts anew at each.
+        // The drift restarts with each sample, so that a sample does not depend on earlier ones.
         let mut drift = noise.normal();
         let mut pixels = Vec::with_capacity(columns.len() * height);
         let mut through = Vec::with_capacity(height);
@@ -122,7 +122,8 @@ impl<'a> BlockScan<'a> {
             }
             let mean = through.iter().sum::<f64>() / height as f64;
             let scattered = SCATTER_OF_COLUMN * mean + SCATTER_OF_BEAM;
-            // Most pixels see what the one above them sees: the same signal with the same deviation, as shares of open beam.
+            // Most pixels have the same transmission as the pixel above, so reuse its signal and standard deviation.
+            // Both are fractions of the open beam.
             let (mut seen, mut signal, mut deviation) = (f64::NAN, 0.0, 0.0);
             for (transmission, (dark, air)) in through.iter().zip(references.dark.iter().zip(&references.air)) {
                 if seen != *transmission {
@@ -133,7 +134,7 @@ impl<'a> BlockScan<'a> {
                 }
                 let dark = f64::from(*dark);
                 let units = dark + (f64::from(*air) - dark) * (signal + deviation * normal.draw(&mut noise));
-                // Cutting off half a unit more is rounding, and no number is beyond the ends.
+                // Adding 0.5 rounds to nearest, and the cast saturates.
                 pixels.push((units + 0.5) as u16);
             }
         }
@@ -141,7 +142,8 @@ impl<'a> BlockScan<'a> {
     }
 }
 
-/// Transmission of rays. Neighbours meet mostly the same, so what was met last is kept at hand.
+/// Computes ray transmission. Caches the last result and attenuation coefficients, because adjacent rays mostly cross
+/// the same materials.
 struct Film {
     spectrum: Spectrum,
     steel: [f64; BINS],
@@ -166,7 +168,7 @@ impl Film {
         if let Some((_, through)) = self.last.filter(|(met, _)| met == ray) {
             return through;
         }
-        // Where there is nothing, it does not matter of what.
+        // The material is irrelevant at zero thickness, so skip the update.
         if ray.goods.1 > 0.0 && ray.goods.0 != self.goods.0 {
             self.goods = (ray.goods.0, self.spectrum.attenuation(ray.goods.0));
         }

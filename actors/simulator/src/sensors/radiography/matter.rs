@@ -1,17 +1,18 @@
-//! What matter takes out of a beam, from its electrons and nuclei.
+//! Computes the X-ray attenuation of a material from its composition.
 //!
-//! Compton scattering by the Klein-Nishina formula; pairs as a power of the logarithm of the energy over its threshold, fitted
-//! to what published totals of carbon, iron and lead leave over from 2 to 10 MeV; the photoelectric effect as a power law.
-//! Within about 3 % of published totals for light elements and iron, and 8 % for lead. Interpreters use tables instead.
+//! Compton scattering uses the Klein-Nishina formula. Pair production is a power of ln(energy / threshold), fitted to
+//! the residual of the published totals for carbon, iron and lead from 2 to 10 MeV. The photoelectric effect is a power
+//! law. The result is within about 3 % of published totals for light elements and iron, and 8 % for lead. The
+//! interpreters use tables instead.
 
 use crate::noise::Noise;
 
-/// Composition, as far as a beam can tell.
+/// The properties of a material that determine its X-ray attenuation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Matter {
-    /// Electrons: mean of Z/A over the mass.
+    /// Mass-weighted mean of Z/A, which scales Compton scattering.
     pub(super) electrons: f64,
-    /// Nuclei as makers of pairs: mean of Z²/A over the mass.
+    /// Mass-weighted mean of Z²/A, which scales pair production.
     pub(super) pairs: f64,
 }
 
@@ -30,13 +31,13 @@ pub(super) const ALUMINIUM: Matter = matter(0.482, 6.26);
 pub(super) const MACHINES: Matter = matter(0.490, 8.50);
 pub(super) const STEEL: Matter = matter(0.4656, 12.1);
 pub(super) const LEAD: Matter = matter(0.3958, 32.0);
-/// Cocaine hydrochloride; explosives are close.
+/// Cocaine hydrochloride; explosives are similar.
 pub(super) const POWDER: Matter = matter(0.525, 3.60);
 
-/// Energies that stand for the beam.
+/// Number of discrete energies that approximate the beam.
 pub(super) const BINS: usize = 12;
 
-/// A beam as a few energies, MeV, with their shares of the signal.
+/// A beam spectrum: discrete energies in MeV and their shares of the signal.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Spectrum {
     mev: [f64; BINS],
@@ -44,8 +45,8 @@ pub(super) struct Spectrum {
 }
 
 impl Spectrum {
-    /// A straight fall to the endpoint with the low energies filtered out, seen by a scintillator that lets some two
-    /// fifths of the hard quanta pass, and few of the soft ones.
+    /// Builds a spectrum that falls linearly to the endpoint, with low energies filtered out. It is weighted for a
+    /// scintillator that misses about 40 % of hard photons and few soft ones.
     pub(super) fn new(endpoint_mev: f64) -> Self {
         let mut mev = [0.0; BINS];
         let mut share = [0.0; BINS];
@@ -61,14 +62,14 @@ impl Spectrum {
         }
     }
 
-    /// Mass attenuation at each energy, cm²/g.
+    /// Returns the mass attenuation coefficient at each energy, in cm²/g.
     pub(super) fn attenuation(&self, matter: Matter) -> [f64; BINS] {
         self.mev.map(|mev| matter.attenuation(mev))
     }
 }
 
 impl Matter {
-    /// The same kind of matter as another maker has it.
+    /// Returns this material with a small random change in composition, as between manufacturers.
     pub(super) fn varied(self, noise: &mut Noise) -> Self {
         let pairs = self.pairs * (1.0 + 0.04 * noise.normal().clamp(-2.5, 2.5));
         Self { pairs, ..self }
@@ -88,9 +89,9 @@ impl Matter {
     }
 }
 
-/// Cross-section of one electron, barns (O. Klein and Y. Nishina, 1929, integrated over all angles).
+/// Returns the cross-section of one electron in barns, integrated over all angles (O. Klein and Y. Nishina, 1929).
 fn klein_nishina(mev: f64) -> f64 {
-    /// 2 pi times the square of the classical electron radius, barns.
+    /// 2π times the square of the classical electron radius, in barns.
     const SCALE: f64 = 0.498_93;
     let k = mev / 0.510_999;
     let log = libm::log(1.0 + 2.0 * k);
@@ -105,7 +106,7 @@ mod tests {
 
     #[test]
     fn attenuation_is_close_to_published_totals() {
-        // NIST XCOM, cm²/g; cellulose from its elements.
+        // NIST XCOM values in cm²/g. Cellulose is computed from its elements.
         for (matter, mev, published, within) in [
             (CELLULOSE, 1.0, 0.0673, 0.03),
             (CELLULOSE, 5.0, 0.02884, 0.03),

@@ -1,6 +1,6 @@
-//! What goods and contraband are made of, and how densely they are packed.
+//! Materials and packing densities of goods and contraband.
 //!
-//! Goods of one chapter are packed more or less densely from one container to the next, by a quarter. That is an assumption.
+//! The packing density of one Harmonised System (HS) chapter is assumed to vary by 25 % between containers.
 
 use portcullis_domain::evidence::ThreatFamily;
 
@@ -10,14 +10,14 @@ use super::matter::{
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// How goods of a chapter are packed.
+/// Packing properties of the goods of one HS chapter.
 pub(super) struct Packing {
     pub(super) matter: Matter,
-    /// g/cm3, with all the air between.
+    /// Bulk density including air gaps, in g/cm3.
     pub(super) density: f64,
-    /// Deviation of one unit from the next, seen through the whole depth.
+    /// Relative standard deviation of density between units, measured through the full depth.
     pub(super) uneven: f64,
-    /// On pallets, with gaps between them.
+    /// Whether the goods are on pallets, which leave gaps.
     pub(super) pallets: bool,
 }
 
@@ -52,16 +52,16 @@ fn packing(chapter: u32) -> Packing {
     }
 }
 
-/// One kind of goods as it came into this container.
+/// One kind of goods in a container, with its mass and packing.
 pub(super) struct Kind {
     pub(super) packing: Packing,
     pub(super) kg: f64,
-    /// Heading of the Harmonised System, four digits; 0 if unknown.
+    /// Four-digit HS heading, or 0 if unknown.
     pub(super) heading: u32,
 }
 
 impl Kind {
-    /// The goods that are really in a container, from its front to its doors.
+    /// Returns the goods actually in the container, ordered from front to doors.
     pub(super) fn all_in(noise: &mut Noise, visit: &Visit) -> Vec<Self> {
         let (truth, manifest) = (&visit.truth, &visit.announcement.manifest);
         let hidden_kg: f64 = truth.concealed.iter().map(|c| c.mass_g as f64 / 1e3).sum();
@@ -82,11 +82,11 @@ impl Kind {
             })
             .collect();
         if other_kg > 0.0 {
-            // Goods that nobody declared are like any others.
+            // Undeclared goods are packed like generic cargo.
             kinds.push((0, other_kg));
         }
         if let Some(heading) = truth.exchanged_for.and_then(heading_of) {
-            // Some of the declared goods stand before the doors.
+            // Some of the declared goods remain at the doors as a cover load.
             let cover = noise.range(0.0, 0.3);
             kinds.iter_mut().for_each(|(_, kg)| *kg *= cover);
             kinds.insert(0, (heading, honest_kg * (1.0 - cover)));
@@ -101,7 +101,7 @@ impl Kind {
 
     pub(super) fn of(noise: &mut Noise, heading: u32, kg: f64, clutter: f64) -> Self {
         const SPREAD: f64 = 0.25;
-        // There is always air, but never more of the goods than they are dense.
+        // The clamp is asymmetric: goods can always be packed more loosely, but never denser than their material.
         let mut packing = packing(heading / 100);
         packing.density *= libm::exp(clutter * SPREAD * noise.normal().clamp(-2.5, 1.5));
         packing.uneven *= clutter;
@@ -110,23 +110,23 @@ impl Kind {
     }
 }
 
-/// The heading of a commodity code; of a code that names only a chapter, that chapter's heading 00.
+/// Parses the HS heading of a commodity code. A code with only a chapter maps to that chapter's heading 00.
 pub(super) fn heading_of(code: &str) -> Option<u32> {
     let digits = |at| code.get(at..at + 2)?.parse::<u32>().ok();
     Some(digits(0)? * 100 + digits(2).unwrap_or(0))
 }
 
-/// What a family of threats is made of.
+/// Physical properties of one threat family's contraband.
 pub(super) struct Contraband {
     pub(super) matter: Matter,
-    /// g/cm³, as packed.
+    /// Packed density, in g/cm³.
     pub(super) density: f64,
-    /// The most that is hidden in one place, kilograms.
+    /// Maximum mass in one hiding place.
     pub(super) most_kg: f64,
 }
 
 impl Contraband {
-    /// None for undeclared goods, which are loaded with the others.
+    /// Returns `None` for custom families and for undeclared goods, which are stowed with the regular cargo.
     pub(super) fn of(family: ThreatFamily) -> Option<Self> {
         let (matter, density, most_kg) = match family {
             ThreatFamily::Narcotics => (POWDER, 1.0, 120.0),

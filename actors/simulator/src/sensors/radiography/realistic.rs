@@ -1,9 +1,10 @@
-//! Realistic cargo: loads as they are stowed, in a container on a truck, seen through a fan beam by scanners that differ.
+//! Renders realistic cargo: stowed loads in a container on a truck, with a fan beam and variation between scanners.
 //!
-//! A [`Scene`] is a list of solids. Each column of the image cuts it across, the [`FanBeam`] projects the cut onto the detector rows,
-//! and the [`Detector`] turns what the rays met into pixels. Sizes and shares are assumptions, chosen to look like published scans.
+//! A [`Scene`] is a list of solids. For each image column, the [`FanBeam`] projects the scene's cross-section onto the
+//! detector rows, and the [`Detector`] converts the ray transmissions to pixels. Sizes and proportions are assumptions,
+//! chosen to resemble published scans.
 //!
-//! From above, the chassis under the floor is left out.
+//! The top view omits the chassis under the floor.
 
 mod assorted;
 mod attenuation;
@@ -39,7 +40,7 @@ use super::View;
 use crate::noise::Noise;
 use crate::plan::Visit;
 
-/// The image of one container: what is the same for all its strips is worked out once.
+/// Renders one container's image. Holds the precomputed state that all strips share.
 pub(crate) struct Scan<'a> {
     seed: u64,
     visit: &'a Visit,
@@ -49,19 +50,19 @@ pub(crate) struct Scan<'a> {
     beam: FanBeam,
     attenuation: Attenuation,
     detector: Detector,
-    /// The distance of two columns that the scanner states, millimetres.
+    /// The nominal column pitch that the scanner reports.
     column_mm: f64,
-    /// What each column really covers, millimetres behind the front of the container.
+    /// The actual extent of each column, in millimetres behind the container's front.
     columns: Vec<Span>,
     states_container_rows: bool,
 }
 
-/// A solid as the beam sees it.
+/// A solid prepared for projection.
 struct Absorber<'a> {
     solid: &'a Solid,
-    /// g/cm³ of the reference matter that absorb as much.
+    /// Density of the reference material that gives the same absorption, in g/cm³.
     density: f64,
-    /// It makes way for what is hidden.
+    /// Goods are displaced by hidden objects.
     is_goods: bool,
 }
 
@@ -90,7 +91,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// The columns that pass the beam in one second; none while no part of the image is before it.
+    /// Returns the columns scanned during a one-second sample, or `None` if no part of the image is in the beam.
     pub(crate) fn strip(&self, sample: SampleNo) -> Option<ImageStrip> {
         let truck = &self.visit.truck;
         let middle_mm = truck.front_mm(sample.0) - f64::from(truck.box_from_mm);
@@ -113,7 +114,7 @@ impl<'a> Scan<'a> {
         })
     }
 
-    /// The rows of the cargo space, halfway along the container.
+    /// Returns the image rows of the cargo space, measured halfway along the container.
     fn container_rows(&self) -> RowRange {
         let space = self.scene.container.cargo_space();
         let rows = self.beam.rows_of(space.x.middle(), space.cut(space.x.middle()));
@@ -123,7 +124,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Column after column, each from the top down.
+    /// Renders `columns` in column-major order, top row first.
     fn pixels(&self, sample: SampleNo, columns: Range<usize>) -> Vec<u16> {
         let columns = &self.columns[columns];
         let noise = Noise::of_reading(self.seed, &self.visit.equipment, self.view.modality(), sample);
@@ -135,7 +136,7 @@ impl<'a> Scan<'a> {
         exposure.into_pixels()
     }
 
-    /// Calls `each` with the g/cm² that the rays of a column meet, column after column.
+    /// Calls `on_column` for each column in order, with the areal density along each ray in g/cm².
     fn project(&self, columns: &[Span], mut each: impl FnMut(&mut [f32])) {
         let mut projection = self.beam.projection();
         let mut areal = vec![0.0; self.beam.rows()];
@@ -161,7 +162,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// What lies in a stretch of the vehicle, from front to back.
+    /// Returns the solids that overlap `x_range`, sorted from front to rear.
     fn absorbers(&self, stretch: Span) -> Vec<Absorber<'_>> {
         let goods = self.scene.goods.iter().map(|solid| (solid, true));
         let mut absorbers: Vec<_> = goods
@@ -178,7 +179,7 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// What each column covers. The pulses are even and the truck's speed is not, so columns are wider here and narrower there.
+/// Returns the extent of each column. Widths vary because the pulse rate is constant but the truck's speed is not.
 fn columns(noise: &mut Noise, scanned: Span, column_mm: f64) -> Vec<Span> {
     let mean_mm = column_mm * noise.range(0.985, 1.015);
     let variation = noise.spread(0.005, 0.10);
@@ -195,7 +196,7 @@ mod tests {
     use super::*;
     use crate::plan::{PortOptions, PortPlan};
 
-    /// The mass of everything in the image, by the pixel size that the scanner states.
+    /// Returns the total mass in the image, using the nominal pixel size.
     fn image_kg(scan: &Scan<'_>) -> f64 {
         let mut areal = 0.0;
         scan.project(&scan.columns, |rays| areal += f64::from(rays.iter().sum::<f32>()));
@@ -220,7 +221,7 @@ mod tests {
                 "{view:?}, {} loads: {least:+.3} to {most:+.3}, median {median:+.3}",
                 errors.len()
             );
-            // A fan beam magnifies what is near its source, and from above a low load is far from it.
+            // A fan beam magnifies objects near its source, and in the top view a low load is far from the source.
             assert!(median.abs() < 0.1 && least > -0.2 && most < 0.2, "{view:?}: {errors:?}");
         }
     }

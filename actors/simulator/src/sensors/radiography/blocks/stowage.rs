@@ -1,7 +1,7 @@
-//! What lies where in a container, as seen from its side and from above.
+//! Lays out block cargo in a container for the side and top views.
 //!
-//! Drawn from the declared goods and the truth, with a stream of its own: it belongs to the visit, so every pass of a
-//! container shows the same. Among packages some are heavier or lighter than the others, which is an assumption.
+//! The layout is generated from the declared goods and the ground truth. It uses a per-visit RNG stream, so every pass
+//! of a container shows the same load. The variation in mass between packages is an assumption.
 
 use portcullis_domain::evidence::ThreatFamily;
 
@@ -10,50 +10,49 @@ use crate::plan::Visit;
 use crate::sensors::radiography::matter::{CELLULOSE, Matter};
 use crate::sensors::radiography::packing::{Contraband, Kind};
 
-/// Inner width of a container, which the beam crosses, centimetres.
+/// Inner width of a container, which is its depth along the side-view beam.
 pub(super) const DEPTH_CM: f64 = 235.0;
-/// Nothing is loaded nearer to the ends than this, millimetres.
+/// Minimum distance between the load and the container's ends.
 const CLEARANCE_MM: f64 = 120.0;
-/// Corrugation of the side walls: period in millimetres, and how much thicker its slopes are.
+/// Period of the side walls' corrugation, and the relative extra thickness on its slopes.
 const CORRUGATION_MM: f64 = 278.0;
 const CORRUGATION: f64 = 0.10;
-/// What the floor has besides a second roof, as steel, g/cm²: 28 mm of plywood less the sheet that a wall has more.
+/// Extra steel-equivalent areal density of roof plus floor over the two side walls: 28 mm of plywood minus one wall
+/// sheet.
 const PLYWOOD: f64 = 0.7;
-/// Cross members under the floor: one in so many millimetres, so wide, and as thick as web and flanges are on average, g/cm².
+/// Spacing and width of the cross members under the floor. Their areal density is averaged over web and flanges.
 const MEMBERS_MM: (f64, f64) = (305.0, 45.0);
 const MEMBER: f64 = 14.6;
-/// Packages that stand side by side across the container.
+/// Number of packages side by side across the container.
 const ABREAST: usize = 5;
 
-/// A run of one kind of goods along the container.
+/// A lengthwise section of the container that holds one kind of goods.
 struct Segment {
     from_mm: f64,
     to_mm: f64,
     matter: Matter,
     pallets: bool,
-    /// g/cm² through the whole depth.
+    /// Areal density across the container's full width, in g/cm².
     areal: f64,
     unit_mm: (f64, f64),
-    /// Units of a stack.
     high: usize,
-    /// Stack after stack, from the floor up.
+    /// Relative density of each unit, ordered by stack and then from the floor up.
     factors: Vec<f64>,
-    /// Height of each stack, millimetres.
+    /// Height of each stack.
     heights_mm: Vec<f64>,
-    /// Stack after stack, from the left wall to the right one: how much heavier or lighter the packages there are than the others of
-    /// their stack.
+    /// Package density relative to its stack, ordered by stack and then from left to right.
     across: Vec<f64>,
 }
 
-/// The units that stand one on the other at one place along the container.
+/// The units stacked at one position along the container.
 struct Stack<'a> {
     segment: &'a Segment,
     height_mm: f64,
-    /// From the floor up.
+    /// Relative density of each unit, from the floor up.
     factors: &'a [f64],
-    /// Share of the goods that is there: less between two pallets.
+    /// Less than 1 in the gap between two pallets.
     share: f64,
-    /// From the left wall to the right one.
+    /// Relative density of each package, from left to right.
     across: &'a [f64],
 }
 
@@ -78,7 +77,7 @@ impl Segment {
 }
 
 impl Stack<'_> {
-    /// g/cm² at this height.
+    /// Returns the areal density along a horizontal ray at height `y_mm`, in g/cm².
     fn at(&self, y_mm: f64) -> f64 {
         if y_mm >= self.height_mm {
             return 0.0;
@@ -88,7 +87,7 @@ impl Stack<'_> {
         self.segment.areal * factor * self.share
     }
 
-    /// g/cm² from the roof to the floor, this far from the left wall.
+    /// Returns the areal density along a vertical ray `z_mm` from the left wall, in g/cm².
     fn down(&self, z_mm: f64) -> f64 {
         let unit_mm = self.segment.unit_mm.1;
         let levels = libm::ceil(self.height_mm / unit_mm) as usize;
@@ -103,25 +102,25 @@ impl Stack<'_> {
     }
 }
 
-/// Something hidden, as a box.
+/// A cuboid of contraband.
 struct Block {
     x_mm: (f64, f64),
     y_mm: (f64, f64),
     matter: Matter,
     areal: f64,
-    /// Goods that are left in front of and behind it.
+    /// Fraction of the goods that remains along a horizontal ray through the block.
     beside: f64,
-    /// From the left wall.
+    /// Measured from the left wall.
     z_mm: (f64, f64),
-    /// g/cm² from the roof to the floor.
+    /// Areal density along a vertical ray, in g/cm².
     down: f64,
-    /// Goods that are left above and below it.
+    /// Fraction of the goods that remains above and below the block.
     above: f64,
-    /// They are missing across the whole container, and not only where it is.
+    /// Whether goods are removed across the container's full width, not just where the block is.
     roomy: bool,
 }
 
-/// What one ray meets, g/cm².
+/// The materials along one ray and their areal densities, in g/cm².
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Ray {
     pub(super) goods: (Matter, f64),
@@ -137,23 +136,23 @@ impl Ray {
     };
 }
 
-/// The container cut across at one distance from its front.
+/// A cross-section of the container, `x_mm` from its front.
 pub(super) struct Section<'a> {
     stowage: &'a Stowage,
     x_mm: f64,
-    /// Steel of both walls, g/cm²; nothing before and behind the container.
+    /// Areal density of both steel walls, in g/cm². `None` outside the container.
     walls: Option<f64>,
     stack: Option<Stack<'a>>,
 }
 
-/// What lies where.
+/// The layout of goods and contraband in one container.
 pub(super) struct Stowage {
-    /// Length of the box, millimetres.
+    /// Length of the container.
     pub(super) length_mm: f64,
-    /// From the floor to the roof, millimetres.
+    /// Inner height from floor to roof.
     pub(super) height_mm: f64,
     walls: f64,
-    /// How uneven the goods are, against what is usual.
+    /// Unevenness of the goods; 1.0 is typical.
     clutter: f64,
     segments: Vec<Segment>,
     blocks: Vec<Block>,
@@ -162,7 +161,7 @@ pub(super) struct Stowage {
 impl Stowage {
     pub(super) fn of(seed: u64, visit: &Visit) -> Self {
         let mut noise = Noise::of_visit(seed, "stowage", u64::from(visit.index));
-        // What only shows from above.
+        // A separate RNG stream for details that only the top view shows.
         let mut across = Noise::of_visit(seed, "stowage across", u64::from(visit.index));
         let manifest = &visit.announcement.manifest;
         let mut size = manifest.size_type.chars();
@@ -191,7 +190,7 @@ impl Stowage {
         stowage
     }
 
-    /// Puts the kinds one behind the other, each with a length in proportion to its volume.
+    /// Places the lots from front to rear, each with a length proportional to its volume.
     fn load(&mut self, noise: &mut Noise, across: &mut Noise, kinds: &[Kind]) {
         let volume = |kind: &Kind| kind.kg * 1e3 / kind.packing.density;
         let whole: f64 = kinds.iter().map(volume).sum();
@@ -223,7 +222,7 @@ impl Stowage {
             }
             let heights_mm = (0..stacks)
                 .map(|_| {
-                    // A stack may lack a layer where goods are packed; bulk is only a little wavy.
+                    // A palletised stack may lack a layer; bulk goods only have a slightly wavy surface.
                     let low = packing.pallets && noise.chance(150) && height > 2.0 * unit_mm.1;
                     height
                         - if low {
@@ -264,7 +263,7 @@ impl Stowage {
         };
         let mut left_kg = kg;
         while left_kg > 0.5 {
-            // Some hide it in one place, some in several.
+            // Some contraband is split over several hiding places.
             let parts = if noise.chance(250) { noise.range(0.25, 0.6) } else { 1.0 };
             let block_kg = match family {
                 ThreatFamily::People | ThreatFamily::Nuclear => left_kg.min(most_kg),
@@ -274,7 +273,7 @@ impl Stowage {
             let volume = block_kg * 1e3 / density;
             let side = libm::cbrt(volume);
             let (long, flat) = match family {
-                // Long things, or anything that lies flat on the floor or behind a wall.
+                // Some items are long, or lie flat on the floor or behind a wall.
                 ThreatFamily::Weapons if noise.chance(500) => (noise.range(1.5, 2.5), noise.range(0.4, 0.8)),
                 ThreatFamily::Narcotics | ThreatFamily::Explosives if noise.chance(250) => {
                     (noise.range(1.3, 2.0), noise.range(0.9, 1.3))
@@ -305,7 +304,7 @@ impl Stowage {
                 y_mm: (y, y + height * 10.0),
                 matter,
                 areal: block_kg * 1e3 / (width * height),
-                // People make themselves a room.
+                // Stowaways clear the goods from around themselves.
                 beside: if family == ThreatFamily::People {
                     0.0
                 } else {
@@ -315,7 +314,7 @@ impl Stowage {
         }
     }
 
-    /// What stands at this distance from the front of the box, millimetres.
+    /// Returns the cross-section `x_mm` from the container's front.
     pub(super) fn section(&self, x_mm: f64) -> Section<'_> {
         let slope = libm::fabs(x_mm % CORRUGATION_MM / CORRUGATION_MM - 0.5) * 4.0 - 1.0;
         let mut walls = self.walls * (1.0 + CORRUGATION * slope);
@@ -335,12 +334,12 @@ impl Stowage {
 }
 
 impl Section<'_> {
-    /// What a ray meets this high above the floor, millimetres.
+    /// Traces a horizontal ray `y_mm` above the floor.
     pub(super) fn ray(&self, y_mm: f64) -> Ray {
         let mut ray = Ray::NOTHING;
         let Some(walls) = self.walls else { return ray };
         ray.steel = walls;
-        // Roof and floor seen from their edges.
+        // The ray crosses the roof or floor edge-on.
         if y_mm < 0.0 || y_mm >= self.stowage.height_mm {
             ray.steel += 250.0;
             return ray;
@@ -357,7 +356,7 @@ impl Section<'_> {
         ray
     }
 
-    /// What a ray meets from the roof to the floor, this far from the left wall, millimetres.
+    /// Traces a vertical ray `z_mm` from the left wall.
     pub(super) fn ray_down(&self, z_mm: f64) -> Ray {
         let mut ray = Ray::NOTHING;
         let Some(roof) = self.walls else { return ray };
@@ -365,7 +364,7 @@ impl Section<'_> {
         if self.x_mm % MEMBERS_MM.0 < MEMBERS_MM.1 {
             ray.steel += MEMBER;
         }
-        // The side walls seen from their edges.
+        // The ray crosses a side wall edge-on.
         if !(0.0..DEPTH_CM * 10.0).contains(&z_mm) {
             ray.steel += 250.0;
             return ray;
@@ -389,7 +388,7 @@ impl Section<'_> {
     }
 }
 
-/// Mass of a segment of 1 g/cm², grams: by cells of 2 cm.
+/// Returns the mass in grams of a segment whose areal density is set to 1 g/cm², integrated over 2 cm cells.
 fn integral(segment: &Segment, room_mm: f64) -> f64 {
     const STEP_MM: f64 = 20.0;
     let steps = |length: f64| (libm::ceil(length / STEP_MM) as usize).max(1);

@@ -1,7 +1,7 @@
-//! Loads that follow no manifest: the variety of an export port's traffic, to train on.
+//! Generates training loads that are independent of any manifest and cover the variety of an export port's traffic.
 //!
-//! Beside the stacks and heaps of `loads` there are logs, scrap, rolls, bottles, boards, hides, groupage and tanks. Solids are drawn with relative
-//! densities, and then scaled so that loads range from nearly transparent to black.
+//! Adds logs, scrap, rolls, bottles, boards, hides, groupage and tanks to the stacks and heaps of `loads`. Solids are
+//! generated with relative densities and then scaled, so that loads range from nearly transparent to opaque.
 
 use super::container::Container;
 use super::loads;
@@ -17,7 +17,7 @@ const HEADINGS: [u32; 14] = [
 
 type Stow = fn(&mut Noise, &Bay) -> Vec<Solid>;
 
-/// Each way to stow with its share, and the least and the most density of its solids, g/cm³.
+/// Load generators, each with its selection weight and the density range of its solids in g/cm³.
 const STOWAGES: [(Stow, u32, (f64, f64)); 8] = [
     (logs, 2, (0.4, 1.0)),
     (scrap, 2, (0.15, 1.1)),
@@ -33,12 +33,12 @@ const STOWAGES: [(Stow, u32, (f64, f64)); 8] = [
 struct Bay {
     x: Span,
     z: Span,
-    /// How high it is piled, and the most that it may be.
+    /// Height of the load, at most `ceiling`.
     height: f64,
     ceiling: f64,
 }
 
-/// An honest load.
+/// Generates a random load without contraband.
 pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     if noise.chance(420) {
         return of_headings(noise, container);
@@ -71,7 +71,7 @@ pub(super) fn stow(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     solids
 }
 
-/// One to three kinds of the usual goods, with any mass that a container carries.
+/// Stows one to three kinds of standard goods, with a random total mass within a container's payload.
 fn of_headings(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     let count = if noise.chance(750) { 1 } else { noise.between(2, 3) };
     let (kg, clutter) = (noise.range(3_000.0, 27_000.0), noise.range(0.5, 1.6));
@@ -88,7 +88,7 @@ fn piece(density: f64, x: Span, y: impl Into<Span>, z: Span) -> Solid {
     Solid::new(CELLULOSE, density, x, y, z)
 }
 
-/// Logs or pipes along the container, whose ends stick out by different lengths.
+/// Stows logs or pipes lengthwise, with uneven ends.
 fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (diameter, ragged, askew) = (
         noise.spread(120.0, 480.0),
@@ -102,7 +102,7 @@ fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
                 let x = Span::from(length.at(ragged * noise.unit())..length.at(1.0 - 0.3 * ragged * noise.unit()));
                 let (size, slope) = (noise.range(0.7, 1.1), askew * noise.normal());
                 let y = layer.shifted(0.2 * diameter * noise.normal());
-                // Three slabs stand for a round section.
+                // Approximate the round cross-section with three slabs.
                 for (high, wide) in [(1.0, 0.45), (0.8, 0.3), (0.45, 0.25)] {
                     let y = y.scaled(size * high).moved_into((0.0..bay.ceiling).into());
                     solids.push(piece(1.0, x, y, z.scaled(size * wide)).sloped(slope, slope));
@@ -113,7 +113,7 @@ fn logs(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     solids
 }
 
-/// Loose pieces of any size and direction, in a heap that slopes down to the doors.
+/// Stows loose pieces of random size and orientation in a heap that slopes down to the doors.
 fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     const PIECES_PER_M2: f64 = 220.0;
     let (size, toe, phase) = (
@@ -125,7 +125,7 @@ fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
         let towards_doors = ((bay.x.to - x) / toe + 0.15).min(1.0).sqrt();
         bay.height * towards_doors * (0.93 + 0.07 * libm::sin(phase + x / 500.0))
     };
-    // Together the pieces are as thick as the width of the container.
+    // Scale the density so that the pieces together absorb like a solid load across the container's width.
     let density = 1e6 / (PIECES_PER_M2 * size * size) * bay.z.length() / 100.0;
     let count = (PIECES_PER_M2 * bay.x.length() * bay.height / 1e6) as usize;
     let mut solids = Vec::new();
@@ -143,7 +143,7 @@ fn scrap(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     solids
 }
 
-/// Upright rolls of paper, film or cloth on hollow cores, in one or two tiers.
+/// Stows upright rolls of paper, film or cloth on hollow cores, in one or two tiers.
 fn rolls(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (diameter, tiers) = (noise.spread(400.0, 1_300.0), noise.between(1, 2) as usize);
     let (staggered, mut height) = (noise.chance(400), bay.height);
@@ -164,7 +164,7 @@ fn rolls(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     solids
 }
 
-/// Pallets of bottles, cans or parts: a fine grid that shifts from one pallet to the next.
+/// Stows pallets of bottles, cans or parts in a fine grid that shifts between pallets.
 fn bottles(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (width, tier) = (noise.spread(60.0, 220.0), noise.spread(110.0, 380.0));
     let (full, varied) = (noise.range(0.55, 0.95), noise.range(0.0, 0.25));
@@ -186,7 +186,7 @@ fn bottles(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     })
 }
 
-/// Packs of boards or sheets: level layers that differ in density and length.
+/// Stows packs of boards or sheets as horizontal layers of varying density and length.
 fn boards(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (layer_mm, uneven, sag) = (
         noise.spread(25.0, 160.0),
@@ -204,7 +204,7 @@ fn boards(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     })
 }
 
-/// Hides or cloth, folded onto pallets: layers that are thicker here and there, so that each pile has a wavy top.
+/// Stows hides or cloth folded onto pallets. Layer thickness varies, so each pile has a wavy top.
 fn hides(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let (wavy, uneven) = (noise.range(0.1, 0.5), noise.range(0.1, 0.4));
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
@@ -230,7 +230,7 @@ fn hides(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     })
 }
 
-/// Pallets of many shippers, each with its own cartons, height and density.
+/// Stows pallets from many shippers, each with its own carton size, height and density.
 fn groupage(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let varied = noise.range(0.2, 0.6);
     pallets(noise, bay, &mut |noise, x, y, z, solids| {
@@ -246,7 +246,7 @@ fn groupage(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     })
 }
 
-/// A tank along the container, with dished ends, and with valves and a manhole on its back.
+/// Builds a lengthwise tank with dished ends, and valves and a manhole on top.
 fn tank(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     let diameter = bay.ceiling.min(bay.z.length());
     let level = diameter * noise.range(0.8, 1.0);
@@ -269,10 +269,10 @@ fn tank(noise: &mut Noise, bay: &Bay) -> Vec<Solid> {
     solids
 }
 
-/// Adds the goods of one pallet, which take up this room along, up and across.
+/// Appends the goods of one pallet, given their x, y and z extents.
 type Pack<'a> = dyn FnMut(&mut Noise, Span, Span, Span, &mut Vec<Solid>) + 'a;
 
-/// Pallets two abreast, some of which are packed lower than the others.
+/// Stows pallets two abreast and fills each with `pack`. Some are packed lower than the rest.
 fn pallets(noise: &mut Noise, bay: &Bay, pack: &mut Pack<'_>) -> Vec<Solid> {
     const DECK_MM: f64 = 140.0;
     let (gap, lower) = (noise.range(10.0, 70.0), noise.between(0, 500) as u32);

@@ -1,19 +1,19 @@
-//! From the mass along a ray to its transmission.
+//! Converts the areal density along a ray to transmission.
 //!
-//! The beam hardens as in one reference matter, the bulk of the load. Any other matter counts as the mass of the reference that
-//! absorbs as much at a usual thickness.
+//! Beam hardening is modelled for one reference material, which makes up most of the load. Other materials are
+//! converted to the mass of reference material with the same absorption at a typical thickness.
 
 use crate::sensors::radiography::View;
 use crate::sensors::radiography::matter::{Matter, Spectrum};
 
-/// Entries of the table, and how many there are for one g/cm². Beyond its end only scatter arrives.
+/// Size of the lookup table. At areal densities beyond its end, only scatter reaches the detector.
 const ENTRIES: usize = 1_024;
 const PER_GRAM: f32 = 2.0;
-/// Matters are compared at this thickness, g/cm².
+/// Areal density at which materials are compared.
 const USUAL: f64 = 50.0;
 
 pub(super) struct Attenuation {
-    /// Transmission of the reference, and its change up to the next entry.
+    /// Transmission of the reference material, and the difference to the next entry for interpolation.
     table: Box<[[f32; 2]; ENTRIES]>,
     equivalents: Vec<(Matter, f64)>,
 }
@@ -43,7 +43,7 @@ impl Attenuation {
         Self { table, equivalents }
     }
 
-    /// Grams of the reference that absorb as much as one of this matter.
+    /// Returns the grams of reference material that absorb as much as one gram of `material`.
     pub(super) fn equivalent(&self, matter: Matter) -> f64 {
         self.equivalents
             .iter()
@@ -51,7 +51,7 @@ impl Attenuation {
             .map_or(1.0, |(_, grams)| *grams)
     }
 
-    /// Replaces g/cm² of the reference by their transmission.
+    /// Converts areal densities of the reference material, in g/cm², to transmissions in place.
     pub(super) fn transmit(&self, rays: &mut [f32]) {
         for ray in rays {
             let at = (*ray * PER_GRAM).clamp(0.0, (ENTRIES - 1) as f32);

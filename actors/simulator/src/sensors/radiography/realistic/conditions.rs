@@ -1,34 +1,35 @@
-//! What makes a scan harder to read than one of a lone dry container by a sound 16-bit scanner.
+//! Conditions that make a scan harder to read than the baseline: a single dry container and a fault-free 16-bit
+//! scanner.
 
 use crate::noise::Noise;
 use crate::plan::Visit;
 use crate::sensors::radiography::View;
 
-/// A container shorter than this shares a 40-foot chassis with another one, millimetres.
+/// Two containers shorter than this can share a 40-foot chassis.
 const SHORT_MM: u32 = 6_100;
 
-/// One condition for every scan, in the place of the usual mix, so that its effect can be measured.
+/// A condition to force on every scan instead of the usual random mix, so that its effect can be measured.
 ///
-/// Each excludes the others, except that a container declared as a reefer always has its unit. Load, threats and scanner
-/// stay the same under all of them, as far as they fit.
+/// Forcing one condition disables the others, except that a declared reefer always has its cooling unit. The load,
+/// threats and scanner are the same under every condition, as far as space allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Condition {
-    /// None of the others.
+    /// No adverse condition.
     Plain,
     /// The tractor's cab is in view.
     Cab,
-    /// The container has a reefer unit, whatever is declared.
+    /// The container has a reefer unit, regardless of its declared type.
     Reefer,
-    /// Behind a 20-foot container stands a second, honest one. Longer containers stay alone.
+    /// A second, compliant container is carried behind a 20-foot container. No effect on longer containers.
     TwoBoxes,
-    /// Some detector rows are dead, and the scanner does not say so.
+    /// Some detector rows are dead, and the scanner does not report them.
     DeadRows,
-    /// The scanner sends corrected pixels of 256 grey levels.
+    /// The scanner sends corrected pixels with 256 grey levels.
     EightBit,
 }
 
 impl Condition {
-    /// All of them.
+    /// All conditions.
     pub const ALL: [Self; 6] = [
         Self::Plain,
         Self::Cab,
@@ -52,7 +53,7 @@ pub(super) struct Conditions {
 impl Conditions {
     pub(super) fn draw(seed: u64, visit: &Visit, view: View, forced: Option<Condition>) -> Self {
         let index = u64::from(visit.index);
-        // The vehicle is the same in both views; the scanner is another.
+        // Both views share the vehicle, but each has its own scanner.
         let mut vehicle = Noise::of_visit(seed, "vehicle conditions", index);
         let mut scanner = Noise::of_visit(seed, &format!("{} conditions", view.detectors()), index);
         let holds = |noise: &mut Noise, condition, permille| {

@@ -1,22 +1,21 @@
-//! The container itself: frame, panels, floor, doors and reefer unit. Outer sizes are those of ISO 668.
+//! Models the container's structure: frame, panels, floor, doors and reefer unit. Outer dimensions follow ISO 668.
 //!
-//! Tubes, channels and machines are solids of their mean density.
+//! Tubes, channels and machinery are approximated by solids of the same mean density.
 
 use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
 use crate::plan::Visit;
 use crate::sensors::radiography::matter::{ALUMINIUM, CELLULOSE, MACHINES, POLYMER, STEEL};
 
-/// g/cm³.
+/// In g/cm³.
 pub(super) const STEEL_DENSITY: f64 = 7.85;
-/// From the centre line to the outside.
 const OUTER_MM: f64 = 1_219.0;
-/// From the floor down to the bottom of the corner castings, and from the ceiling up to their top.
+/// How far the corner castings extend below the floor and above the ceiling.
 pub(super) const BASE_MM: f64 = 170.0;
 const TOP_MM: f64 = 35.0;
-/// A reefer unit reaches this far into the container.
+/// Length of container that a reefer unit occupies.
 const REEFER_UNIT_MM: f64 = 560.0;
-/// The thickness of its bulkhead.
+/// Thickness of the reefer unit's bulkhead.
 pub(super) const BULKHEAD_MM: f64 = 35.0;
 const ACROSS: Span = Span {
     from: -OUTER_MM,
@@ -25,9 +24,9 @@ const ACROSS: Span = Span {
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Container {
-    /// From its front to its doors.
+    /// Extent from the front wall to the doors.
     pub(super) x: Span,
-    /// From the floor to the roof.
+    /// Inner height from floor to roof.
     height: f64,
     reefer: bool,
 }
@@ -36,7 +35,7 @@ pub(super) fn steel(density: f64, x: impl Into<Span>, y: impl Into<Span>, z: imp
     Solid::new(STEEL, density, x, y, z)
 }
 
-/// A member of this width along the outside.
+/// Returns the z extent of a structural member that is flush with the container's side.
 fn outermost(width: f64) -> Span {
     (OUTER_MM - width..OUTER_MM).into()
 }
@@ -53,7 +52,7 @@ impl Container {
         }
     }
 
-    /// A dry container of the same size, this far behind it.
+    /// Returns a dry container of the same size, `gap` millimetres behind this container.
     pub(super) fn twin(self, gap: f64) -> Self {
         Self {
             x: self.x.shifted(self.x.length() + gap),
@@ -62,12 +61,12 @@ impl Container {
         }
     }
 
-    /// The space that it takes up.
+    /// Returns the container's outer bounding box.
     pub(super) fn outline(&self) -> Solid {
         steel(0.0, self.x, -BASE_MM..self.height + TOP_MM, ACROSS)
     }
 
-    /// The space that goods can fill.
+    /// Returns the space available for goods.
     pub(super) fn cargo_space(&self) -> Solid {
         let (front, lining) = if self.reefer {
             (REEFER_UNIT_MM + 20.0, 75.0)
@@ -83,7 +82,7 @@ impl Container {
         )
     }
 
-    /// The space of the reefer unit, if it has one.
+    /// Returns the space occupied by the reefer unit, if any.
     pub(super) fn reefer_unit(&self) -> Option<Solid> {
         self.reefer.then(|| {
             steel(
@@ -108,7 +107,7 @@ impl Container {
         solids
     }
 
-    /// Rails, corner posts and castings, and the cross-members under the floor.
+    /// Adds the rails, corner posts, corner castings and floor cross members.
     fn frame(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
         let gauge = noise.range(0.8, 1.25);
@@ -143,7 +142,7 @@ impl Container {
         }
     }
 
-    /// Two leaves with hinges, and four locking rods with their cams and handles.
+    /// Adds two hinged door leaves and four locking rods with cams and handles.
     fn doors(&self, solids: &mut Vec<Solid>) {
         let (end, leaf) = (self.x.to, Span::from(0.0..self.height - 100.0));
         solids.push(steel(0.36, end - 95.0..end - 50.0, leaf, ACROSS));
@@ -181,7 +180,7 @@ impl Container {
         solids.extend(side.into_iter().flat_map(Solid::on_both_sides));
     }
 
-    /// Walls, roof and plywood floor of a dry container, with its lashing rings.
+    /// Adds the walls, roof, plywood floor and lashing rings of a dry container.
     fn corrugated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         const CORRUGATION_MM: f64 = 278.0;
         let Self { x, height, .. } = *self;
@@ -223,7 +222,7 @@ impl Container {
         solids.push(Solid::new(CELLULOSE, 0.7, x, -28.0..0.0, ACROSS));
     }
 
-    /// Foam between two skins, stiffeners, and a floor of aluminium T-sections.
+    /// Adds a reefer's foam sandwich panels, stiffeners and floor of aluminium T-sections.
     fn insulated_panels(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let Self { x, height, .. } = *self;
         let density = noise.range(0.27, 0.35);
@@ -245,7 +244,8 @@ impl Container {
         solids.push(Solid::new(ALUMINIUM, 0.5, x, -60.0..0.0, ACROSS));
     }
 
-    /// The reefer unit: evaporator and fans above, condenser, compressor and controls below, a bulkhead behind.
+    /// Adds the reefer unit: evaporator and fans at the top; condenser, compressor and controls at the bottom; and a
+    /// bulkhead behind them.
     fn machinery(&self, noise: &mut Noise, solids: &mut Vec<Solid>) {
         let (front, top) = (self.x.from, self.height);
         let wide = Span::around(0.0, 1_750.0);

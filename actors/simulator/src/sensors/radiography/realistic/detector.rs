@@ -1,4 +1,5 @@
-//! From transmission to pixels: dose, noise, scatter, unsteady pulses, dead rows and the scanner's output format.
+//! Converts transmissions to pixels. Models dose, noise, scatter, pulse jitter, dead rows and the scanner's output
+//! format.
 
 use portcullis_domain::reading::{References, TRANSMISSION_FULL};
 
@@ -7,15 +8,15 @@ use crate::noise::{Noise, fill_normal};
 use crate::plan::Visit;
 use crate::sensors::radiography::{View, references};
 
-/// Scattered quanta that reach a pixel whatever is in the beam, as a share of open beam.
+/// Load-independent scatter per pixel, as a fraction of the open beam.
 const SCATTER_OF_BEAM: f32 = 1e-5;
-/// The beam wanders by this much, and forgets it over some fifty columns.
+/// Relative standard deviation of the beam intensity. The drift decorrelates over about 50 columns.
 const BEAM_DRIFT: f64 = 0.006;
 const BEAM_MEMORY: f64 = 0.98;
 /// White in an 8-bit image.
 const WHITE: f32 = 255.0;
 
-/// What a scanner sends.
+/// The pixel format that a scanner sends.
 enum Output {
     Raw(References),
     Corrected,
@@ -25,14 +26,14 @@ enum Output {
 /// The source and the detectors of one scanner.
 pub(super) struct Detector {
     output: Output,
-    /// Variance of a pixel in open beam, and that of the electronics, with open beam as 1.
+    /// Pixel variances from open-beam photon noise and from electronic noise, with the open beam normalised to 1.
     quantum_variance: f32,
     electronic_variance: f32,
-    /// Scattered quanta that reach a pixel, as a share of all that come through to its column.
+    /// Scatter per pixel, as a fraction of the column's mean transmission.
     scatter: f32,
-    /// Standard deviation of one pulse from the next.
+    /// Relative standard deviation of the intensity between pulses.
     pulse_jitter: f64,
-    /// What each row really reads without beam, and how much more in open beam.
+    /// The true dark level of each row. The open beam adds `gain` to this level.
     dark: Vec<f32>,
     gain: Vec<f32>,
     dead_rows: Vec<u32>,
@@ -73,7 +74,7 @@ impl Detector {
             quantum_variance: (1.0 / quanta) as f32,
             electronic_variance: (electronic * electronic) as f32,
             scatter: scatter as f32,
-            // A scanner that corrects its pixels takes out most of the pulses' jitter too.
+            // Pixel correction in the scanner also removes most of the pulse jitter.
             pulse_jitter: if raw && !conditions.eight_bit {
                 pulse_jitter
             } else {
@@ -85,7 +86,7 @@ impl Detector {
         }
     }
 
-    /// What the scanner sends with raw pixels.
+    /// Returns the dark and air references if the scanner sends raw pixels.
     pub(super) fn references(&self) -> Option<References> {
         match &self.output {
             Output::Raw(references) => Some(references.clone()),
@@ -97,11 +98,11 @@ impl Detector {
         &self.dead_rows
     }
 
-    /// Starts a strip of so many columns.
+    /// Starts a strip with capacity for `columns` columns.
     pub(super) fn exposure(&self, mut noise: Noise, columns: usize) -> Exposure<'_> {
         Exposure {
             detector: self,
-            // Where the beam has wandered to by now must not depend on the samples before: it starts anew at each.
+            // The drift restarts with each sample, so that a sample does not depend on earlier ones.
             drift: noise.normal(),
             noise,
             units: vec![0.0; self.gain.len()],
@@ -110,7 +111,7 @@ impl Detector {
     }
 }
 
-/// One to four rows, in order; some are neighbours.
+/// Picks one to four dead rows, sometimes adjacent, and returns them sorted.
 fn dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
     let mut dead: Vec<u32> = Vec::new();
     for _ in 0..noise.between(1, 4) {
@@ -125,18 +126,18 @@ fn dead_rows(noise: &mut Noise, rows: usize) -> Vec<u32> {
     dead
 }
 
-/// A strip while it is read out.
+/// Accumulates the pixels of one strip.
 pub(super) struct Exposure<'a> {
     detector: &'a Detector,
     noise: Noise,
     drift: f64,
-    /// One column: first its noise, then what its rows read.
+    /// Scratch buffer for one column: filled with noise, then overwritten with the rows' signals.
     units: Vec<f32>,
     pixels: Vec<u16>,
 }
 
 impl Exposure<'_> {
-    /// Reads one pulse that met these transmissions.
+    /// Appends the pixels of one pulse, given the transmission of each row.
     pub(super) fn read(&mut self, through: &[f32]) {
         let Self {
             detector, noise, units, ..
@@ -144,7 +145,7 @@ impl Exposure<'_> {
         self.drift = BEAM_MEMORY * self.drift + (1.0 - BEAM_MEMORY * BEAM_MEMORY).sqrt() * noise.normal();
         let pulse = detector.pulse_jitter * noise.normal().clamp(-2.5, 2.5);
         let beam = (1.0 + BEAM_DRIFT * self.drift.clamp(-2.5, 2.5) + pulse) as f32;
-        // Every eighth row tells well enough how much comes through.
+        // Sampling every eighth row estimates the mean transmission well enough.
         let mean = through.iter().step_by(8).sum::<f32>() / through.len().div_ceil(8) as f32;
         let scattered = detector.scatter * mean + SCATTER_OF_BEAM;
         fill_normal(noise, units);
@@ -168,7 +169,8 @@ impl Exposure<'_> {
     }
 }
 
-/// The nearest 16-bit value. Adding 2²³ leaves it in the low bits of the float, which unlike a cast is done for many pixels at once.
+/// Rounds to the nearest `u16`. Adding 2²³ puts the integer in the float's low bits, which vectorises better than a
+/// cast.
 fn rounded(units: f32) -> u16 {
     const INTEGRAL: f32 = 8_388_608.0;
     (units.clamp(0.0, f32::from(u16::MAX)) + INTEGRAL).to_bits() as u16

@@ -1,4 +1,5 @@
-//! Scans as a terminal's scanner exports them for a screen: 256 grey levels, of assorted loads on terminal trailers.
+//! Simulates the display images that a terminal's scanner exports: assorted loads on terminal trailers, in 256 grey
+//! levels.
 //!
 //! The ranges were matched by eye to published scans of Brazilian ports. Those scanners have their source near the road, so the
 //! far roof rail lies in the middle of the image, and their detector rows leave streaks in dark loads.
@@ -12,25 +13,25 @@ use crate::noise::{Noise, fill_normal};
 use crate::plan::Visit;
 use crate::sensors::radiography::View;
 
-/// Of a thousand containers, those without a load.
+/// Share of containers without a load.
 const EMPTY: u32 = 150;
 
-/// An honest side view in 8 bits, before compression. Its load does not follow the manifest.
+/// An uncompressed 8-bit side view of a container without contraband. The load is independent of the manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Export {
-    /// Columns.
+    /// Number of columns.
     pub width: u32,
-    /// Rows.
+    /// Number of rows.
     pub height: u32,
-    /// Row after row; air is nearly white.
+    /// Grey levels in row-major order; air is nearly white.
     pub greys: Vec<u8>,
     /// Whether there are no goods in the image.
     pub empty: bool,
 }
 
 impl Export {
-    /// Of the container and the truck of a visit that hides nothing.
+    /// Renders the container and truck of `visit`, which must not conceal anything.
     pub fn of(seed: u64, visit: &Visit) -> Self {
         let noise = &mut Noise::of_visit(seed, "export", u64::from(visit.index));
         let mut scan = Scan::of(seed, visit, View::Side, None);
@@ -66,7 +67,7 @@ impl Export {
     }
 }
 
-/// Twist locks, side guides and lashing points that reach above the floor of the container.
+/// Generates twist locks, side guides and lashing points that extend above the container's floor.
 fn trailer_fittings(noise: &mut Noise, carried: Span) -> Vec<Solid> {
     let outside = Span::from(1_225.0..1_285.0);
     let mut solids = Vec::new();
@@ -84,7 +85,7 @@ fn trailer_fittings(noise: &mut Noise, carried: Span) -> Vec<Solid> {
     solids
 }
 
-/// What honest containers show beside their load: seams and patches in the walls, battens, straps, vents and data loggers.
+/// Generates harmless features other than the load: wall seams and patches, battens, straps, vents and data loggers.
 fn odds_and_ends(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
     let count = noise.between(0, 8);
     let one = |_| {
@@ -95,7 +96,7 @@ fn odds_and_ends(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
             2 => (noise.spread(150.0, 1_200.0), noise.spread(30.0, 200.0), noise.normal()),
             _ => (noise.spread(40.0, 200.0), noise.spread(40.0, 200.0), 0.0),
         };
-        // Up to 5 g/cm² in a narrow part, and the sheet of a patch in a wide one.
+        // Narrow parts have up to 5 g/cm²; wide parts are only as thick as a repair patch.
         let areal = noise.spread(0.7, if width.min(height) < 200.0 { 5.0 } else { 2.5 });
         let (x, y) = (Span::around(x, width), Span::around(y, height).common(space.y));
         let z = Span::around(space.z.at(noise.below(2) as f64), 10.0);
@@ -104,15 +105,15 @@ fn odds_and_ends(noise: &mut Noise, space: &Solid) -> Vec<Solid> {
     (0..count).map(one).collect()
 }
 
-/// From transmission to grey.
+/// Converts transmissions to grey levels, adding detector noise.
 struct Screen {
-    /// The grey of air, and the power of transmission that grey follows.
+    /// The grey level of air. A pixel's grey level is `white * transmission^gamma`.
     white: f32,
     gamma: f32,
-    /// Standard deviation of a pixel in open beam, and in the dark, with open beam as 1.
+    /// Standard deviations of a pixel in the open beam and in the dark, with the open beam normalised to 1.
     quantum: f32,
     electronic: f32,
-    /// What each row reads in the dark, and its gain.
+    /// The dark level and gain of each row.
     rows: Vec<(f32, f32)>,
     normals: Vec<f32>,
 }
@@ -124,7 +125,7 @@ impl Screen {
         } else {
             noise.range(0.45, 0.9)
         };
-        // An exporter that brightens the dark parts has little offset to show there.
+        // Exporters that brighten dark regions show only a small dark offset.
         let floor = if gamma < 0.9 { 0.1 } else { 1.0 } / 255.0;
         let (offset, streaks) = (noise.range(-0.6, 0.4), noise.spread(0.05, 0.5));
         let row = |_| {
@@ -143,7 +144,7 @@ impl Screen {
         }
     }
 
-    /// Writes the greys of one column.
+    /// Writes the grey levels of one column.
     fn show<'a>(&mut self, noise: &mut Noise, through: &[f32], greys: impl Iterator<Item = &'a mut u8>) {
         let pulse = (1.0 + 0.004 * noise.normal()) as f32;
         fill_normal(noise, &mut self.normals);

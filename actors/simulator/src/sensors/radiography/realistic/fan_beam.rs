@@ -1,7 +1,7 @@
 //! The geometry of a scanner: a point source, and rows of detectors that are evenly spaced in the object plane.
 //!
-//! What is nearer to the source is magnified. So the top of a load is a ramp and not a step, and the roof is a band from the
-//! near rail down to the far one.
+//! Objects closer to the source are magnified. The top of a load therefore projects as a ramp rather than a step, and
+//! the roof as a band from the near rail down to the far rail.
 
 use super::scene::Scene;
 use super::solid::{Cut, Span};
@@ -9,23 +9,23 @@ use super::vehicle::CAB_TOP_MM;
 use crate::noise::Noise;
 use crate::sensors::radiography::View;
 
-/// What is thinner than this is sheet metal.
+/// Thinner solids are treated as sheet metal.
 const SHEET_MM: f64 = 4.0;
 
 pub(super) struct FanBeam {
     view: View,
-    /// From the source to the object plane, which is the middle of the container.
+    /// Distance from the source to the object plane, which runs through the container's centre.
     distance: f64,
-    /// Where the source is along the line of detectors: its height from the side, its offset from above.
+    /// Source position along the detector line: its height in the side view, its lateral offset in the top view.
     source: f64,
-    /// The middle of the container.
+    /// The x and y coordinates of the container's centre.
     centre: (f64, f64),
-    /// How much the image rises for a unit of its length.
+    /// Slope of the image: rise per unit of length.
     tilt: f64,
     /// The upper edge of the image in the object plane.
     top: f64,
     row_mm: f64,
-    /// Centimetres of each row's ray for a millimetre of depth.
+    /// Path length of each row's ray, in centimetres per millimetre of depth.
     obliquity: Vec<f64>,
 }
 
@@ -38,7 +38,8 @@ impl FanBeam {
         Self::placed(noise, view, scene, row_mm, placement)
     }
 
-    /// With the source at this distance from the object plane, and at this place along the detectors.
+    /// Creates a beam whose source is `distance` from the object plane and at position `source` along the detector
+    /// line.
     pub(super) fn placed(
         noise: &mut Noise,
         view: View,
@@ -58,7 +59,8 @@ impl FanBeam {
             row_mm,
             obliquity: Vec::new(),
         };
-        // The image holds the container and a cab at either end of the scan, some air, and more or less of the chassis.
+        // Size the image to fit the container and a cab at either end of the scan, plus an air margin and a random part
+        // of the chassis.
         let tallest = Cut {
             y: outline.y.hull((0.0..CAB_TOP_MM).into()),
             z: outline.z,
@@ -84,28 +86,28 @@ impl FanBeam {
         self.obliquity.len()
     }
 
-    /// Distance of two rows in the object plane.
+    /// Returns the row pitch in the object plane.
     pub(super) fn row_mm(&self) -> f64 {
         self.row_mm
     }
 
-    /// Rows that the image descends for a millimetre of its length.
+    /// Returns the image's downward slope, in rows per millimetre of length.
     pub(super) fn descent(&self) -> f64 {
         -self.tilt / self.row_mm
     }
 
-    /// The rows that a cut at `x` falls on.
+    /// Returns the rows onto which a cross-section at `x` projects.
     pub(super) fn rows_of(&self, x: f64, cut: Cut) -> Span {
         let ([upper, lower], _) = self.edges(self.level_row(x), cut);
         upper.hull(lower)
     }
 
-    /// The row of the ray that meets the object plane squarely.
+    /// Returns the row whose ray is perpendicular to the object plane.
     fn level_row(&self, x: f64) -> f64 {
         (self.top - self.source) / self.row_mm + self.descent() * (x - self.centre.0)
     }
 
-    /// The rows that the upper and the lower edge of a cut are spread over, and its depth along the beam.
+    /// Returns the row spans of a cross-section's upper and lower edges, and its depth along the beam.
     #[inline]
     fn edges(&self, level_row: f64, cut: Cut) -> ([Span; 2], f64) {
         let (across, depth) = match self.view {
@@ -114,7 +116,7 @@ impl FanBeam {
         };
         let scale = self.distance / self.row_mm;
         let (near, far) = (scale / (self.distance + depth.from), scale / (self.distance + depth.to));
-        // Both faces of a sheet are spread alike, or the band that it casts would darken towards one end.
+        // Give both faces of a sheet the same spread; otherwise its projected band would darken towards one end.
         let sheet = across.length() < SHEET_MM;
         let edge = |at: f64| {
             let spread = if sheet { across.from } else { at } - self.source;
@@ -135,10 +137,10 @@ impl FanBeam {
     }
 }
 
-/// The mass along the rays of one column.
+/// Accumulates the areal density along the rays of one column.
 ///
-/// A rectangle casts a ramp up and a ramp down. Only the bends of the ramps are noted, and summed twice at the end, so a
-/// rectangle costs the same however many rows it covers.
+/// A rectangle projects as a rising ramp and a falling ramp. Only the slope changes are recorded, then integrated twice
+/// at the end, so the cost of a rectangle is independent of the number of rows it covers.
 pub(super) struct Projection<'a> {
     beam: &'a FanBeam,
     level_row: f64,
@@ -149,12 +151,12 @@ pub(super) struct Projection<'a> {
 impl Projection<'_> {
     /// Starts the column at `x`.
     pub(super) fn begin(&mut self, x: f64) {
-        // A row is read in its middle.
+        // Each row is sampled at its centre.
         self.level_row = self.beam.level_row(x) - 0.5;
         self.bends.fill(0.0);
     }
 
-    /// Adds a cut of this density, g/cm³.
+    /// Adds a cross-section with `density` in g/cm³.
     #[inline]
     pub(super) fn add(&mut self, cut: Cut, density: f64) {
         let ([upper, lower], depth) = self.beam.edges(self.level_row, cut);
@@ -183,7 +185,7 @@ impl Projection<'_> {
         }
     }
 
-    /// Writes the g/cm² that each ray meets.
+    /// Writes the areal density along each ray, in g/cm².
     pub(super) fn finish(&self, areal: &mut [f32]) {
         let (mut slope, mut sum) = (0.0, 0.0);
         for ((areal, bend), obliquity) in areal.iter_mut().zip(&self.bends).zip(&self.beam.obliquity) {

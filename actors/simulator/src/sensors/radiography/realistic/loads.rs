@@ -1,6 +1,7 @@
-//! How goods are stowed: the kind of load follows their heading, and its size their mass.
+//! Stows goods as solids. The Harmonised System (HS) heading determines the type of load, and the mass determines its
+//! size.
 //!
-//! Solids are drawn with nominal densities, which are then scaled to the true mass.
+//! Solids are generated with nominal densities, which are then scaled to match the true mass.
 
 use std::f64::consts::{FRAC_PI_4, TAU};
 
@@ -11,7 +12,7 @@ use crate::noise::Noise;
 use crate::sensors::radiography::matter::CELLULOSE;
 use crate::sensors::radiography::packing::Kind;
 
-/// Nothing is loaded nearer to the ceiling than this, millimetres.
+/// Minimum distance between the load and the ceiling.
 const HEADROOM_MM: f64 = 90.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,7 +25,7 @@ enum Load {
     Crates,
 }
 
-/// The loads that goods of a heading come in, each with its share.
+/// Returns the load types used for an HS heading, with their selection weights.
 fn usual_loads(heading: u32) -> &'static [(Load, u32)] {
     use Load::{Coils, Crates, Heaps, Liner, Stacked, Tyres};
     use Unit::{Bale, BigBag, Carton, Drum, Pallet, Sack};
@@ -52,14 +53,14 @@ pub(super) struct Lot<'a> {
     pub(super) x: Span,
     pub(super) z: Span,
     pub(super) ceiling: f64,
-    /// How uneven the goods are, against what is usual.
+    /// Unevenness of the goods; 1.0 is typical.
     pub(super) clutter: f64,
 }
 
-/// The solids of a load. Its kinds stand one behind the other, each with room in proportion to its volume.
+/// Builds the solids of a load. Lots are placed from front to rear, each with space proportional to its volume.
 pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clutter: f64) -> Vec<Solid> {
     let space = container.cargo_space();
-    // Even a little of something dense needs its floor.
+    // Add 3 m³ per lot, because even a small, dense lot needs floor space.
     let claim = |kind: &Kind| volume(kind) + 3e9;
     let mut unplaced: f64 = kinds.iter().map(claim).sum();
     let mut from = space.x.from;
@@ -81,9 +82,9 @@ pub(super) fn stow(noise: &mut Noise, container: &Container, kinds: &[Kind], clu
     kinds.iter().flat_map(place).collect()
 }
 
-/// mm³, with all the air between.
+/// Returns the lot's volume including air gaps, in mm³.
 fn volume(kind: &Kind) -> f64 {
-    /// Laced tyres are mostly air: this share of the density of other rubber goods.
+    /// Density of laced (interleaved) tyres relative to other rubber goods. Such loads are mostly air.
     const LACED: f64 = 0.33;
     let laced = matches!(usual_loads(kind.heading), [(Load::Tyres, _)]);
     kind.kg * 1e6 / (kind.packing.density * if laced { LACED } else { 1.0 })
@@ -102,12 +103,12 @@ impl Lot<'_> {
         }
     }
 
-    /// A cuboid of the goods.
+    /// Returns a cuboid with the lot's material and density.
     pub(super) fn goods(&self, x: Span, y: impl Into<Span>, z: Span) -> Solid {
         Solid::new(self.kind.packing.matter, self.kind.packing.density, x, y, z)
     }
 
-    /// The stretch that the goods fill from wall to wall, and how high, when they are piled at least this high.
+    /// Returns the x extent and height of the goods when piled from wall to wall, aiming for at least `min_height`.
     pub(super) fn piled(&self, least_height: f64) -> (Span, f64) {
         let side_area = volume(self.kind) / self.z.length();
         let height = (side_area / self.x.length()).max(least_height).min(self.ceiling);
@@ -118,7 +119,7 @@ impl Lot<'_> {
         )
     }
 
-    /// Bulk poured into one or several heaps.
+    /// Stows bulk goods in one or more heaps.
     fn heaps(&self, noise: &mut Noise) -> Vec<Solid> {
         let (x, height) = self.piled(350.0);
         let heaps: Vec<[f64; 3]> = x
@@ -139,7 +140,7 @@ impl Lot<'_> {
         self.bulk(x, noise.range(0.2, 0.45), surface)
     }
 
-    /// Bulk in a liner: nearly level, and sloping down to a bulkhead at the doors.
+    /// Stows bulk goods in a liner bag: nearly level, then sloping down to a bulkhead at the doors.
     fn liner(&self, noise: &mut Noise) -> Vec<Solid> {
         let (x, height) = self.piled(700.0);
         let (slope, bulkhead) = (noise.range(0.4, 0.7), noise.range(0.3, 0.7) * height);
@@ -155,7 +156,8 @@ impl Lot<'_> {
         self.bulk(x, noise.range(0.03, 0.15), surface)
     }
 
-    /// Bulk up to a surface along the centre line, which is lower by the share `camber` at the walls.
+    /// Fills `x` with bulk goods. `surface` gives the height on the centre line; at the walls, the height is lower by
+    /// the fraction `camber`.
     fn bulk(&self, x: Span, camber: f64, surface: impl Fn(f64) -> f64) -> Vec<Solid> {
         let mut solids = Vec::new();
         for slice in x.every(160.0) {
@@ -170,7 +172,7 @@ impl Lot<'_> {
         solids
     }
 
-    /// Tyres laced in layers that lean one way and the other.
+    /// Stows tyres laced in layers that lean in alternating directions.
     fn tyres(&self, noise: &mut Noise) -> Vec<Solid> {
         let (x, height) = self.piled(self.ceiling * noise.range(0.6, 1.0));
         let diameter = noise.range(580.0, 760.0);
@@ -193,7 +195,7 @@ impl Lot<'_> {
         solids
     }
 
-    /// A few coils on timber, eye to the sky or to the side.
+    /// Stows a few coils on timber, with their axes vertical or across the container.
     fn coils(&self, noise: &mut Noise) -> Vec<Solid> {
         const BORE: f64 = 0.42;
         let density = if self.kind.heading / 100 == 76 {
@@ -232,7 +234,7 @@ impl Lot<'_> {
         solids
     }
 
-    /// Wooden crates of several sizes with room between them. Uneven goods lie in them as separate pieces.
+    /// Stows wooden crates of varying size with gaps between them. Uneven goods are separate pieces inside the crates.
     fn crates(&self, noise: &mut Noise) -> Vec<Solid> {
         let (x, height) = self.piled(noise.range(450.0, 900.0));
         let spread = Span::around(
@@ -262,7 +264,7 @@ impl Lot<'_> {
         solids
     }
 
-    /// Adds a package. Where goods are uneven, much of its mass is in a few pieces of any shape.
+    /// Adds a package. For uneven goods, much of the mass is concentrated in a few randomly shaped pieces.
     pub(super) fn fill(&self, noise: &mut Noise, mut package: Solid, solids: &mut Vec<Solid>) {
         let in_pieces = (2.2 * self.kind.packing.uneven).min(0.6);
         if in_pieces > 0.06 {

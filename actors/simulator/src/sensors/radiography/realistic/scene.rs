@@ -1,6 +1,6 @@
-//! Everything that passes the beam with one container.
+//! Assembles the solids of one scan: container, goods, contraband and vehicle.
 //!
-//! Each part has a stream of its own that belongs to the visit, so every pass and both views show the same.
+//! Each part has its own per-visit RNG stream, so every pass and both views show the same scene.
 
 use super::conditions::Conditions;
 use super::container::Container;
@@ -14,24 +14,24 @@ use crate::sensors::radiography::View;
 use crate::sensors::radiography::matter::{Matter, STEEL};
 use crate::sensors::radiography::packing::{Kind, heading_of};
 
-/// Between two 20-foot containers on one chassis, millimetres (ISO 668).
+/// Gap between two 20-foot containers on one chassis (ISO 668).
 const TWIN_GAP_MM: f64 = 76.0;
 
 pub(super) struct Scene {
     /// The announced container.
     pub(super) container: Container,
-    /// Another one on the same chassis.
+    /// A second container on the same chassis.
     pub(super) second: Option<Container>,
-    /// The load of the announced container, before what is hidden displaces some of it.
+    /// The announced container's load, before `cavities` are subtracted.
     pub(super) goods: Vec<Solid>,
     pub(super) hidden: Vec<Hidden>,
-    /// What most of the load is made of.
+    /// The material that makes up most of the load.
     pub(super) main_matter: Matter,
-    /// Where the beam is on.
+    /// The x range over which the beam is on.
     pub(super) scanned: Span,
-    /// Where there are no goods because something is hidden.
+    /// Volumes from which hidden objects displace the goods.
     cavities: Vec<Solid>,
-    /// The containers themselves, the load of the second one, and the vehicle.
+    /// The container structures, the second container's load, and the vehicle.
     surroundings: Vec<Solid>,
 }
 
@@ -54,7 +54,7 @@ impl Scene {
         );
         let cavities: Vec<Solid> = hidden.iter().flat_map(Hidden::cavities).copied().collect();
         if !cavities.is_empty() {
-            // What was displaced is still on board.
+            // Displaced goods are still in the container, so restore the total mass.
             set_mass(&mut goods, &cavities, kinds.iter().map(|kind| kind.kg).sum());
         }
 
@@ -93,7 +93,7 @@ impl Scene {
         self.surroundings.extend(solids);
     }
 
-    /// Everything but the goods.
+    /// Returns the solids that cavities do not affect: everything except `goods`.
     pub(super) fn rigid(&self) -> impl Iterator<Item = &Solid> {
         self.surroundings
             .iter()
@@ -104,7 +104,7 @@ impl Scene {
         self.goods.iter().chain(self.rigid())
     }
 
-    /// Replaces `cuts` by the places at `x` where goods have made way.
+    /// Overwrites `sections` with the cross-sections of the cavities at `x`.
     pub(super) fn cavities_at(&self, x: f64, cuts: &mut Vec<Cut>) {
         cuts.clear();
         cuts.extend(
@@ -116,7 +116,7 @@ impl Scene {
     }
 }
 
-/// A container that is empty or holds one kind of dry goods.
+/// Returns the solids of a container that is either empty or holds one random kind of dry goods.
 fn with_any_load(noise: &mut Noise, container: &Container) -> Vec<Solid> {
     let mut solids = container.solids(noise);
     let goods = noise.pick(CATALOGUE, |goods| {
@@ -156,7 +156,7 @@ mod tests {
             );
             let outline = bounds(&[scene.container.outline()]);
             for (content, room) in bounds(&[scene.goods, hidden].concat()).into_iter().zip(outline) {
-                // The box around a sloping solid is somewhat larger than the solid.
+                // The bounding box of a sloped solid is slightly larger than the solid.
                 let room = room.widened(if room == outline[1] { 150.0 } else { 0.0 });
                 assert_eq!(content.hull(room), room, "{}", visit.index);
             }

@@ -1,13 +1,14 @@
 //! The solids that scenes are built from.
 //!
-//! Lengths are millimetres: `x` runs from the front of the container to its doors, `y` up from its floor, and `z` across from its
-//! centre line, away from the source of the side view. Every cut across a solid is a rectangle, which makes it cheap to project.
+//! Lengths are in millimetres: `x` runs from the container's front to its doors, `y` up from the floor, and `z` across
+//! from the centre line, away from the side view's source. Every cross-section of a solid is a rectangle, which is
+//! cheap to project.
 
 use std::ops::Range;
 
 use crate::sensors::radiography::matter::Matter;
 
-/// A stretch of one axis.
+/// An interval on one axis.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Span {
     pub(super) from: f64,
@@ -24,7 +25,7 @@ impl From<Range<f64>> for Span {
 }
 
 impl Span {
-    /// Its hull with any span is that span.
+    /// The identity element of `hull`.
     pub(super) const EMPTY: Self = Self {
         from: f64::INFINITY,
         to: f64::NEG_INFINITY,
@@ -46,7 +47,7 @@ impl Span {
         self.at(0.5)
     }
 
-    /// The point this share of the way along.
+    /// Interpolates linearly from `from` (0) to `to` (1).
     pub(super) fn at(self, share: f64) -> f64 {
         self.from + share * self.length()
     }
@@ -71,17 +72,17 @@ impl Span {
         (self.from + by..self.to + by).into()
     }
 
-    /// Longer by this much at each end.
+    /// Extends both ends by `margin`.
     pub(super) fn widened(self, by: f64) -> Self {
         (self.from - by..self.to + by).into()
     }
 
-    /// So many times as long, about its middle.
+    /// Scales the span about its midpoint.
     pub(super) fn scaled(self, factor: f64) -> Self {
         Self::around(self.middle(), self.length() * factor)
     }
 
-    /// Moved as little as needed to lie within `room`; centred there if it is too long.
+    /// Shifts the span as little as needed to fit in `limits`, or centres it if it is too long.
     pub(super) fn moved_into(self, room: Self) -> Self {
         let play = (room.length() - self.length()).max(0.0) / 2.0;
         Self::around(
@@ -90,19 +91,19 @@ impl Span {
         )
     }
 
-    /// So many equal parts.
+    /// Splits the span into `parts` equal parts.
     pub(super) fn split(self, parts: usize) -> impl Iterator<Item = Self> + Clone {
         let length = self.length() / parts as f64;
         (0..parts).map(move |part| Self::starting(self.from + part as f64 * length, length))
     }
 
-    /// Equal parts of about this length, at least one.
+    /// Splits the span into one or more equal parts of approximately `length`.
     pub(super) fn every(self, length: f64) -> impl Iterator<Item = Self> + Clone {
         self.split((libm::round(self.length() / length) as usize).max(1))
     }
 }
 
-/// A solid cut across the container.
+/// A solid's rectangular cross-section at one `x`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Cut {
     pub(super) y: Span,
@@ -110,7 +111,7 @@ pub(super) struct Cut {
 }
 
 impl Cut {
-    /// Calls `keep` with the rectangles that are left when `holes` are taken out.
+    /// Subtracts `holes` and calls `emit` with each remaining rectangle.
     pub(super) fn without(self, holes: &[Self], keep: &mut impl FnMut(Self)) {
         let hit = |hole: &Self| hole.y.overlaps(self.y) && hole.z.overlaps(self.z);
         let Some(at) = holes.iter().position(hit) else {
@@ -135,11 +136,11 @@ impl Cut {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Shape {
     Cuboid,
-    /// A cylinder that stands upright.
+    /// An upright cylinder.
     Drum,
     /// A cylinder that lies across the container.
     Wheel,
-    /// Rounded all over: a sack, a holdall.
+    /// A rounded shape, such as a sack or holdall.
     Cushion,
     /// A cuboid with rounded corners.
     Bale,
@@ -147,23 +148,23 @@ pub(super) enum Shape {
     Dome,
 }
 
-/// A body of one matter and density.
+/// A body of uniform material and density.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Solid {
     pub(super) x: Span,
-    /// Halfway along `x`.
+    /// The vertical extent at the midpoint of `x`.
     pub(super) y: Span,
     pub(super) z: Span,
     pub(super) matter: Matter,
-    /// g/cm³; negative for a hollow in another solid.
+    /// In g/cm³. A negative density hollows out another solid.
     pub(super) density: f64,
     shape: Shape,
-    /// How much its bottom and its top rise for a unit of `x`.
+    /// Slopes of the bottom and top faces along `x`.
     slopes: (f64, f64),
 }
 
 impl Solid {
-    /// A cuboid.
+    /// Creates a cuboid.
     pub(super) fn new(
         matter: Matter,
         density: f64,
@@ -193,7 +194,7 @@ impl Solid {
         }
     }
 
-    /// Itself and its mirror image on the other side of the centre line.
+    /// Returns the solid and its mirror image across the centre line.
     pub(super) fn on_both_sides(self) -> [Self; 2] {
         [
             self,
@@ -204,7 +205,7 @@ impl Solid {
         ]
     }
 
-    /// A ring: itself and a bore along its axis, of this share of its diameter.
+    /// Returns a ring: the solid plus an axial bore of negative density, with `ratio` times its diameter.
     pub(super) fn bored(self, share: f64) -> [Self; 2] {
         let (y, z) = match self.shape {
             Shape::Drum => (self.y, self.z.scaled(share)),
@@ -222,7 +223,7 @@ impl Solid {
         ]
     }
 
-    /// Rounded across the container too, as slices that shrink towards its sides.
+    /// Rounds the solid along `z` by splitting it into slices that shrink towards its sides.
     pub(super) fn rounded(self) -> impl Iterator<Item = Self> {
         let slices = self.z.split(5).zip([0.66, 0.92, 1.0, 0.92, 0.66]);
         slices.map(move |(z, size)| Self {
@@ -233,13 +234,12 @@ impl Solid {
         })
     }
 
-    /// All the heights that it reaches.
+    /// Returns the full vertical extent, including slopes.
     pub(super) fn heights(&self) -> Span {
         let half = self.x.length() / 2.0;
         (self.y.from - self.slopes.0.abs() * half..self.y.to + self.slopes.1.abs() * half).into()
     }
 
-    /// The cut at a point of its length.
     #[inline]
     pub(super) fn cut(&self, x: f64) -> Cut {
         let along = x - self.x.middle();
@@ -247,7 +247,8 @@ impl Solid {
         if self.shape != Shape::Cuboid {
             let out = 2.0 * along / self.x.length();
             let square = out * out;
-            // What is left of a diameter here: of a circle, and the higher the power, the nearer to a square.
+            // Chord length relative to the diameter. `off_centre` squared gives a circle; higher powers approach a
+            // square.
             let chord = |power: f64| (1.0 - power).max(0.0).sqrt();
             match self.shape {
                 Shape::Cuboid => {}
@@ -271,7 +272,7 @@ impl Solid {
         }
     }
 
-    /// Its mass outside of `cavities`, kilograms.
+    /// Returns the solid's mass, excluding `cavities`.
     fn kg(&self, cavities: &[Self]) -> f64 {
         let near: Vec<&Self> = cavities.iter().filter(|cavity| cavity.x.overlaps(self.x)).collect();
         let slices = if self.shape == Shape::Cuboid && near.is_empty() {
@@ -296,12 +297,12 @@ impl Solid {
     }
 }
 
-/// The mass of solids outside of `cavities`, kilograms.
+/// Returns the total mass of `solids`, excluding `cavities`.
 pub(super) fn mass_kg(solids: &[Solid], cavities: &[Solid]) -> f64 {
     solids.iter().map(|solid| solid.kg(cavities)).sum()
 }
 
-/// Scales densities so that what is left of the solids outside of `cavities` has this mass.
+/// Scales densities so that the mass of `solids`, excluding `cavities`, equals `kg`.
 pub(super) fn set_mass(solids: &mut [Solid], cavities: &[Solid], kg: f64) {
     let drawn_kg = mass_kg(solids, cavities);
     if drawn_kg > 0.0 {
@@ -309,7 +310,7 @@ pub(super) fn set_mass(solids: &mut [Solid], cavities: &[Solid], kg: f64) {
     }
 }
 
-/// The smallest upright box around solids: its `x`, `y` and `z`.
+/// Returns the axis-aligned bounding box of `solids` as `[x, y, z]`.
 pub(super) fn bounds(solids: &[Solid]) -> [Span; 3] {
     solids.iter().fold([Span::EMPTY; 3], |[x, y, z], solid| {
         [x.hull(solid.x), y.hull(solid.heights()), z.hull(solid.z)]

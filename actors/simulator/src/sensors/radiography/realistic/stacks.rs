@@ -1,4 +1,4 @@
-//! Loads of like units, stacked in rows across the container: cartons, pallets, big bags, sacks, bales and drums.
+//! Stacks uniform units in rows across the container: cartons, pallets, big bags, sacks, bales and drums.
 
 use std::collections::BTreeMap;
 use std::f64::consts::TAU;
@@ -9,7 +9,6 @@ use super::solid::{Shape, Solid, Span};
 use crate::noise::Noise;
 use crate::sensors::radiography::matter::CELLULOSE;
 
-/// Height of a pallet, millimetres.
 const PALLET_MM: f64 = 140.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,23 +21,24 @@ pub(super) enum Unit {
     Drum,
 }
 
-/// How units are built and stacked. Lengths are millimetres; a load draws its own from each range.
+/// Dimensions and stacking parameters of a unit type. Lengths are in millimetres, and each load draws one value from
+/// each range.
 struct Pattern {
     shape: Shape,
     length: Range<f64>,
     height: Range<f64>,
     abreast: usize,
-    /// Between one row and the next.
+    /// Gap between adjacent rows.
     gap: Range<f64>,
-    /// A small load is stacked this high, unless it is spread over the floor.
+    /// Stack height of a small load, unless it is spread over the floor.
     least_height: Range<f64>,
     /// Standard deviation of a row's lean, as a slope.
     lean: f64,
-    /// Standard deviation of a unit's place in its row.
+    /// Standard deviation of a unit's position in its row.
     jitter: f64,
-    /// Height of a unit against that of its layer: soft ones settle into each other.
+    /// Ratio of unit height to layer height. Above 1 for soft units, which settle into each other.
     settling: f64,
-    /// Of a thousand loads, those on pallets.
+    /// Share of loads that are on pallets.
     palletised: u32,
 }
 
@@ -61,22 +61,22 @@ fn any(noise: &mut Noise, range: &Range<f64>) -> f64 {
     noise.range(range.start, range.end)
 }
 
-/// One load while it is being stacked.
+/// Builds the solids of one stacked lot.
 struct Stacking<'a> {
     lot: &'a Lot<'a>,
     unit: Unit,
     pattern: Pattern,
-    /// Where the lowest layer begins.
+    /// Height of the bottom of the lowest layer.
     base: f64,
     layer_height: f64,
     /// Phase of the wave in which soft layers sag.
     sag_phase: f64,
-    /// Where the last unit ends, for each place across and each layer.
+    /// The x coordinate of the previous unit's rear face, keyed by lateral slot and layer.
     backs: BTreeMap<(usize, usize), f64>,
     solids: Vec<Solid>,
 }
 
-/// The solids of a lot that is stacked in these units.
+/// Returns the solids of `lot`, stacked as units of the given type.
 pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> {
     let pattern = unit.pattern();
     let base = if noise.chance(pattern.palletised) {
@@ -84,7 +84,7 @@ pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> 
     } else {
         0.0
     };
-    // Most shippers spread a small load over the floor, for the sake of the axles.
+    // Most shippers spread a small load over the floor to balance the axle loads.
     let least_height = if noise.chance(600) {
         pattern.height.start.max(450.0)
     } else {
@@ -121,7 +121,7 @@ pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> 
         stacking.row(noise, row.widened(-gap / 2.0), layers);
     }
     let mut solids = stacking.solids;
-    // Here and there a package holds something else.
+    // A few packages may hold goods of a different density.
     if noise.chance((250.0 * lot.clutter) as u32) && matches!(unit, Unit::Carton | Unit::Pallet) {
         for _ in 0..noise.between(1, 3) {
             let odd = noise.below(solids.len() as u64) as usize;
@@ -132,7 +132,8 @@ pub(super) fn stack(noise: &mut Noise, lot: &Lot<'_>, unit: Unit) -> Vec<Solid> 
 }
 
 impl Stacking<'_> {
-    /// One row from wall to wall. Its layers lean and wander together, which makes the gap to the next row crooked.
+    /// Adds one row from wall to wall. All its stacks share the same lean and layer offsets, which makes the gap to the
+    /// next row crooked.
     fn row(&mut self, noise: &mut Noise, x: Span, layers: usize) {
         let Pattern {
             lean, jitter, abreast, ..
@@ -142,7 +143,7 @@ impl Stacking<'_> {
         let offsets: Vec<f64> = (0..layers)
             .map(|layer| {
                 offset += lean * self.layer_height + 0.4 * jitter * noise.normal();
-                // Sacks are laid in bond, like bricks.
+                // Alternate layers of sacks are offset, like brickwork.
                 let bond = if self.unit == Unit::Sack && layer % 2 == 1 {
                     0.3 * x.length()
                 } else {
@@ -175,7 +176,8 @@ impl Stacking<'_> {
         }
     }
 
-    /// A unit that leans on the one in front of it is squeezed and does not reach into it; only rounded ends nest a little.
+    /// Shortens a unit so that it does not overlap the unit in front, and records its rear edge. Only the rounded ends
+    /// of sacks may overlap slightly.
     fn behind_the_last(&mut self, x: Span, place: (usize, usize)) -> Span {
         let nesting = if self.unit == Unit::Sack {
             0.08 * x.length()
@@ -210,7 +212,7 @@ impl Stacking<'_> {
         match self.unit {
             Unit::Carton | Unit::Pallet => self.lot.fill(noise, solid, &mut self.solids),
             Unit::Drum => {
-                // The shell stands above the level of the liquid.
+                // The shell extends above the liquid level.
                 let mut shell = solid;
                 shell.density = 0.9;
                 solid.y.to = solid.y.at(noise.range(0.88, 0.93));
@@ -221,7 +223,7 @@ impl Stacking<'_> {
         }
     }
 
-    /// A deck on three bearers.
+    /// Adds a pallet: a deck on three bearers.
     fn pallet(&mut self, x: Span, z: Span) {
         self.solids
             .push(Solid::new(CELLULOSE, 0.35, x, PALLET_MM - 35.0..PALLET_MM, z));

@@ -1,4 +1,4 @@
-//! What is hidden, in what shape, and where.
+//! Generates the shapes of contraband and places them in the container.
 
 use portcullis_domain::evidence::ThreatFamily;
 
@@ -9,30 +9,30 @@ use crate::sensors::radiography::packing::Contraband;
 use crate::truck::Truck;
 use crate::truth::{SourceGeometry, Truth};
 
-/// Of a thousand reefers with narcotics, those that have some in the unit, and the most that fits there in kilograms.
+/// Share of reefers with narcotics that hide some in the cooling unit.
 const IN_REEFER_UNIT_PERMILLE: u32 = 500;
 const REEFER_UNIT_KG: f64 = 70.0;
-/// Of a thousand of those, the ones that have it in the air duct.
+/// Share of reefer-unit concealments that use the air duct.
 const IN_AIR_DUCT_PERMILLE: u32 = 600;
 
-/// What is hidden in one place.
+/// The contraband in one hiding place.
 pub(super) struct Hidden {
     pub(super) family: ThreatFamily,
     pub(super) kg: f64,
     pub(super) in_reefer_unit: bool,
     pub(super) solids: Vec<Solid>,
-    /// The room that people clear for themselves.
+    /// The space that stowaways clear around themselves.
     room: Option<Solid>,
 }
 
 impl Hidden {
-    /// Where it leaves no room for goods.
+    /// Returns the volumes from which goods are displaced.
     pub(super) fn cavities(&self) -> &[Solid] {
         self.room.as_ref().map_or(&self.solids, std::slice::from_ref)
     }
 }
 
-/// Hides everything that is concealed in a container with these goods.
+/// Places the concealed items of `truth` in a container loaded with `goods`.
 pub(super) fn hide(
     noise: &mut Noise,
     truth: &Truth,
@@ -68,7 +68,7 @@ pub(super) fn hide(
         }
         let camp = (family == ThreatFamily::People).then(|| camp(noise, left_kg / contraband.most_kg, &space, goods));
         while left_kg > 0.5 {
-            // Some hide it in one place, some in several.
+            // Some contraband is split over several hiding places.
             let divisible = !matches!(family, ThreatFamily::People | ThreatFamily::Nuclear);
             let share = if divisible && noise.chance(250) {
                 noise.range(0.25, 0.6)
@@ -102,7 +102,8 @@ pub(super) fn hide(
     hidden
 }
 
-/// Where the radiation portal sees the illicit source, which is the last one that the truth lists.
+/// Returns the x position of the illicit source, consistent with the radiation model. It is the last entry of
+/// `truth.sources`.
 fn source_position(truth: &Truth, truck: &Truck) -> Option<f64> {
     match truth.sources.last()?.place {
         SourceGeometry::Point { behind_front_mm, .. } => behind_front_mm.checked_sub(truck.box_from_mm).map(f64::from),
@@ -110,7 +111,7 @@ fn source_position(truth: &Truth, truck: &Truck) -> Option<f64> {
     }
 }
 
-/// The part of the cargo space where so many people stay together: behind the goods if there is room, or else among them.
+/// Picks the part of the cargo space that stowaways share: behind the goods if there is room, otherwise among them.
 fn camp(noise: &mut Noise, people: f64, space: &Solid, goods: &[Solid]) -> Solid {
     let length = (1_900.0 + 250.0 * people).min(0.45 * space.x.length());
     let free = Span::from(goods.iter().map(|solid| solid.x.to).fold(space.x.from, f64::max)..space.x.to);
@@ -120,13 +121,13 @@ fn camp(noise: &mut Noise, people: f64, space: &Solid, goods: &[Solid]) -> Solid
     camp
 }
 
-/// A point along the container where there are goods, if there are any.
+/// Returns a random x position within the goods, or within the cargo space if it is empty.
 fn among(noise: &mut Noise, goods: &[Solid], space: &Solid) -> f64 {
     let package = goods.get(noise.below(goods.len() as u64) as usize);
     package.unwrap_or(space).x.at(noise.unit())
 }
 
-/// Moves an object into the goods near `x`, or onto the floor where there are none.
+/// Moves an object into the goods near `x`, or onto the floor if there are no goods at that position.
 fn place(noise: &mut Noise, solids: &mut [Solid], x: f64, space: &Solid, goods: &[Solid]) {
     let [long, high, wide] = bounds(solids);
     let x = Span::around(x, long.length()).moved_into(space.x.widened(-100.0));
@@ -141,7 +142,7 @@ fn place(noise: &mut Noise, solids: &mut [Solid], x: f64, space: &Solid, goods: 
     }
 }
 
-/// An object of this mass and of the contraband's density, anywhere.
+/// Builds an unplaced object with mass `kg` and the contraband's density.
 fn shaped(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: f64) -> Vec<Solid> {
     let part = |[x, y, z]: [f64; 3], [long, high, wide]: [f64; 3]| {
         let (x, y, z) = (Span::around(x, long), Span::around(y, high), Span::around(z, wide));
@@ -163,11 +164,11 @@ fn shaped(noise: &mut Noise, family: ThreatFamily, contraband: &Contraband, kg: 
     solids
 }
 
-/// Makes a cuboid of contraband from its middle and its size.
+/// Creates a cuboid of contraband from its centre and size.
 trait Part: Fn([f64; 3], [f64; 3]) -> Solid {}
 impl<F: Fn([f64; 3], [f64; 3]) -> Solid> Part for F {}
 
-/// Soft bags of some 30 kg, thrown on a pile.
+/// Builds a loose pile of soft bags of about 30 kg each.
 fn holdalls(noise: &mut Noise, kg: f64, part: impl Part) -> Vec<Solid> {
     let bags = libm::ceil(kg / noise.range(22.0, 45.0)) as usize;
     let high = noise.between(1, 2) as usize;
@@ -184,7 +185,7 @@ fn holdalls(noise: &mut Noise, kg: f64, part: impl Part) -> Vec<Solid> {
     (0..bags).flat_map(bag).collect()
 }
 
-/// Bricks or boxes in layers of unequal length.
+/// Builds layers of bricks or boxes with unequal lengths.
 fn bricks(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     let (long, wide, slope) = (
         noise.range(350.0, 800.0),
@@ -200,7 +201,7 @@ fn bricks(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     (0..layers).map(layer).collect()
 }
 
-/// Bundles of rifles, head to tail: barrels, receivers and magazines.
+/// Builds bundles of rifles facing in alternate directions, with barrels, receivers and magazines.
 fn long_arms(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     let (mut solids, lean) = (Vec::new(), 0.1 * noise.normal());
     for number in 0..noise.between(3, 5) {
@@ -219,7 +220,7 @@ fn long_arms(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     solids
 }
 
-/// A shielding cask with its lid, or a shielded box.
+/// Builds a shielding cask with its lid, or a shielded box.
 fn cask(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     let shape = [Shape::Drum, Shape::Wheel, Shape::Bale][noise.below(3) as usize];
     let high = if shape == Shape::Wheel {
@@ -231,9 +232,9 @@ fn cask(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     vec![part([0.0; 3], [400.0, high, 400.0]).shaped(shape), lid]
 }
 
-/// Somebody who stands, sits with knees drawn up, or lies.
+/// Builds a person who is standing, sitting with knees drawn up, or lying down.
 fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
-    // Along, up, length, height, width and slope of head, trunk, hips, thighs and shins.
+    // Rows: head, trunk, hips, thighs, shins. Columns: x, y, length, height, width, slope.
     const POSTURES: [[[f64; 6]; 5]; 3] = [
         [
             [20.0, 1_600.0, 195.0, 235.0, 160.0, 0.0],
@@ -270,7 +271,7 @@ fn person(noise: &mut Noise, part: impl Part) -> Vec<Solid> {
     posture.into_iter().flat_map(limb).collect()
 }
 
-/// A tall, thin stack of bricks between the machinery and the bulkhead, in the lower half of the unit.
+/// Places a tall, thin stack of bricks between the machinery and the bulkhead, in the lower half of the reefer unit.
 fn in_air_duct(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
     let (long, volume) = (noise.range(50.0, 150.0), kg * 1e6 / contraband.density);
     let high = (volume / long / noise.range(300.0, 900.0)).clamp(300.0, 1_200.0);
@@ -286,7 +287,7 @@ fn in_air_duct(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid
     solids
 }
 
-/// Bricks behind the evaporator's access panels, or beside the compressor.
+/// Places bricks behind the evaporator's access panels or beside the compressor.
 fn in_reefer_unit(noise: &mut Noise, contraband: &Contraband, kg: f64, unit: &Solid) -> Vec<Solid> {
     let bottom = unit.y.at(if noise.chance(700) {
         noise.range(0.69, 0.76)

@@ -1,4 +1,4 @@
-//! Where things really are in an image, for tests and evaluations to compare with.
+//! Ground-truth object positions in an X-ray image, for tests and evaluations.
 
 use std::ops::Range;
 
@@ -7,58 +7,58 @@ use portcullis_domain::evidence::ThreatFamily;
 use super::Scan;
 use super::solid::{Solid, Span};
 
-/// An upright rectangle of pixels.
+/// An axis-aligned rectangle of pixels.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PixelBox {
-    /// Columns of the whole image, from the front of the vehicle.
+    /// Column range in the full image, counted from the front of the vehicle.
     pub columns: Range<u32>,
-    /// Rows, from the top.
+    /// Row range, counted from the top.
     pub rows: Range<u32>,
 }
 
 impl PixelBox {
-    /// Whether the two have a pixel in common.
+    /// Returns whether the two boxes share a pixel.
     pub fn overlaps(&self, other: &Self) -> bool {
         let meet = |one: &Range<u32>, other: &Range<u32>| one.start < other.end && other.start < one.end;
         meet(&self.columns, &other.columns) && meet(&self.rows, &other.rows)
     }
 }
 
-/// What is hidden in one place.
+/// The contraband in one hiding place.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HiddenObject {
-    /// What kind of threat it is.
+    /// The kind of threat.
     pub family: ThreatFamily,
-    /// Its mass, grams.
+    /// Mass in grams.
     pub mass_g: u64,
-    /// It is in the reefer unit and not in the cargo space.
+    /// Whether the object is in the reefer unit rather than the cargo space.
     pub in_reefer_unit: bool,
-    /// The pixels that it falls on.
+    /// Bounding box in the image.
     pub bounds: PixelBox,
 }
 
-/// What an X-ray image really shows. Each box holds all of its object, magnified and tilted as it is in the image.
+/// The ground truth of an X-ray image. Each bounding box encloses its whole object, including magnification and tilt.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct ScanTruth {
     /// The announced container, from corner casting to corner casting.
     pub outline: PixelBox,
-    /// The space that its goods can fill.
+    /// The space available for goods.
     pub cargo_space: PixelBox,
-    /// Its reefer unit.
+    /// The reefer unit, if any.
     pub reefer_unit: Option<PixelBox>,
     /// Another container on the same chassis, always behind the announced one.
     pub second_container: Option<PixelBox>,
-    /// Rows that the container descends from one column to the next.
+    /// The container's downward slope, in rows per column.
     pub tilt: f64,
-    /// The tractor's cab is in the image.
+    /// Whether the tractor's cab is in the image.
     pub cab_in_view: bool,
-    /// The image has 256 grey levels.
+    /// Whether the image has only 256 grey levels.
     pub eight_bit: bool,
-    /// Rows that read as if there were no beam, in order.
+    /// Detector rows that do not respond to the beam, in ascending order.
     pub dead_rows: Vec<u32>,
-    /// What is hidden. Undeclared goods are loaded like any others and are not listed.
+    /// The concealed objects. Excludes undeclared goods, which are stowed like regular cargo.
     pub hidden: Vec<HiddenObject>,
 }
 

@@ -1,4 +1,4 @@
-//! The truck: chassis, axles, tractor and cab. Hollow parts are solids of their mean density.
+//! Models the truck: chassis, axles, tractor and cab. Hollow parts are approximated by solids of the same mean density.
 
 use super::container::{BASE_MM, STEEL_DENSITY, steel};
 use super::solid::{Shape, Solid, Span};
@@ -6,25 +6,26 @@ use crate::noise::Noise;
 use crate::sensors::radiography::matter::{ALUMINIUM, MACHINES, POLYMER, SILICATE};
 use crate::truck::Truck;
 
-/// The road, and the highest point of a cab, from the floor of the container.
+/// Heights of the road and of the tallest cab, relative to the container's floor.
 const ROAD_MM: f64 = -1_400.0;
 pub(super) const CAB_TOP_MM: f64 = 2_100.0;
 const WHEEL_MM: f64 = 1_040.0;
-/// From one axle of a group to the next.
+/// Distance between adjacent axles in a group.
 const AXLE_PITCH_MM: f64 = 1_310.0;
 const ACROSS: Span = Span {
     from: -1_200.0,
     to: 1_200.0,
 };
 
-/// Where the chassis begins and ends. Under a short container it is a short one, or a long one with its rear bare.
+/// Returns the x extent of the chassis. A short container gets either a short chassis or a long chassis with an empty
+/// rear.
 pub(super) fn chassis_under(noise: &mut Noise, truck: &Truck, carried: Span) -> Span {
     let longest = f64::from(truck.length_mm - truck.box_from_mm);
     let end = if noise.chance(400) { longest } else { carried.to + 150.0 };
     (carried.from - noise.range(50.0, 500.0)..end).into()
 }
 
-/// Everything below the floor of the container.
+/// Builds all vehicle parts below the container's floor.
 pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> Vec<Solid> {
     let mut solids = Vec::new();
     let bottom = chassis_frame(noise, chassis, &mut solids);
@@ -54,7 +55,8 @@ pub(super) fn running_gear(noise: &mut Noise, truck: &Truck, chassis: Span) -> V
     solids
 }
 
-/// Two I-beams that deepen behind the gooseneck, with stiffeners and bolsters. Returns how far down they reach.
+/// Adds two I-beams that deepen behind the gooseneck, with stiffeners and bolsters. Returns the y coordinate of the
+/// beams' lower edge.
 fn chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f64 {
     let (top, web) = (-BASE_MM, noise.range(6.0, 10.0));
     let (shallow, deep) = (top - noise.range(130.0, 200.0), top - noise.range(380.0, 520.0));
@@ -92,7 +94,7 @@ fn chassis_frame(noise: &mut Noise, chassis: Span, solids: &mut Vec<Solid>) -> f
     deep
 }
 
-/// An axle with twin tyres, rims, brake drums and leaf springs.
+/// Adds an axle with twin tyres, rims, brake drums and leaf springs.
 fn axle(x: f64, solids: &mut Vec<Solid>) {
     let hub = ROAD_MM + WHEEL_MM / 2.0;
     let disc = |matter, density, diameter, z: Span| {
@@ -132,7 +134,7 @@ fn axle(x: f64, solids: &mut Vec<Solid>) {
     );
 }
 
-/// The tractor without its cab: rails, axles, fifth wheel and fuel tank.
+/// Adds the tractor without its cab: rails, axles, fifth wheel and fuel tank.
 fn tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
     let bumper = -f64::from(truck.box_from_mm);
     let driven = noise.range(450.0, 900.0);
@@ -158,7 +160,7 @@ fn tractor_frame(noise: &mut Noise, truck: &Truck, solids: &mut Vec<Solid>) {
     );
 }
 
-/// A cab over the engine, without its driver.
+/// Builds a cab-over-engine cab without a driver.
 pub(super) fn cab(noise: &mut Noise, truck: &Truck) -> Vec<Solid> {
     let bumper = -f64::from(truck.box_from_mm);
     let (length, roof) = (noise.range(2_100.0, 3_100.0), CAB_TOP_MM - noise.range(100.0, 550.0));
