@@ -1,4 +1,8 @@
-//! Reports as pure functions of what the decision log says: KPIs, fairness, transparency, compliance and forecasts.
+//! Computes reports as pure functions of the decision log: KPIs, fairness, transparency, compliance and forecasts.
+//!
+//! Start with `facts`, which reduces the log to one row per inspection. Reports read those rows through
+//! `source::Source` and return a `document::Document`; `kpi::report` is a typical example. `stats` provides the
+//! confidence intervals, and `simulation` validates the reports against a known ground truth.
 
 pub mod agreement;
 pub mod analysts;

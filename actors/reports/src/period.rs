@@ -1,4 +1,4 @@
-//! Periods, and the UTC calendar.
+//! Reporting periods and UTC calendar dates.
 
 use std::fmt;
 
@@ -14,41 +14,41 @@ pub const LATEST: Timestamp = Timestamp(2_932_897 * DAY_MS);
 /// A span of port time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Period {
-    /// Its start, inclusive.
+    /// The start time, inclusive.
     pub from: Timestamp,
-    /// Its end, exclusive.
+    /// The end time, exclusive.
     pub until: Timestamp,
 }
 
 /// A day of the Gregorian calendar, in UTC. It is displayed as `2026-12-31`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Date {
-    /// From 1970.
+    /// The year, 1970 or later.
     pub year: u64,
-    /// From 1 to 12.
+    /// The month, from 1 to 12.
     pub month: u64,
-    /// From 1 to 31.
+    /// The day of the month, from 1 to 31.
     pub day: u64,
 }
 
 impl Period {
-    /// The `days` before `until`.
+    /// Returns the period of `days` days that ends at `until`.
     pub fn last_days(days: u64, until: Timestamp) -> Self {
         let from = Timestamp(until.0.saturating_sub(days.saturating_mul(DAY_MS)));
         Self { from, until }
     }
 
-    /// Whether a time is in it.
+    /// Returns whether `at` falls within the period.
     pub fn contains(self, at: Timestamp) -> bool {
         self.from <= at && at < self.until
     }
 
-    /// Its length in milliseconds.
+    /// Returns the length in milliseconds.
     pub fn millis(self) -> u64 {
         self.until.millis_since(self.from)
     }
 
-    /// Cuts it into `count` consecutive periods of equal length.
+    /// Splits the period into `count` consecutive periods of equal length.
     pub fn parts(self, count: u64) -> impl Iterator<Item = Self> {
         let bound = move |part: u64| match part == count {
             true => self.until,
@@ -67,9 +67,9 @@ impl fmt::Display for Period {
     }
 }
 
-/// The conversions are those of Howard Hinnant's `chrono`-compatible date algorithms, whose years begin in March.
+/// The conversions use Howard Hinnant's `chrono`-compatible date algorithms, in which years begin in March.
 impl Date {
-    /// The day that a time is in.
+    /// Returns the UTC date of `at`.
     pub fn of(at: Timestamp) -> Self {
         let days = at.0 / DAY_MS + 719_468;
         let (era, of_era) = (days / 146_097, days % 146_097);
@@ -84,7 +84,7 @@ impl Date {
         }
     }
 
-    /// Its midnight.
+    /// Returns midnight at the start of this date.
     pub fn start(self) -> Timestamp {
         let year = self.year.saturating_sub(u64::from(self.month <= 2));
         let of_year = (153 * ((self.month + 9) % 12) + 2) / 5 + self.day;
@@ -92,12 +92,12 @@ impl Date {
         Timestamp(days.saturating_sub(719_469).saturating_mul(DAY_MS))
     }
 
-    /// The number of whole months between January 1970 and it.
+    /// Returns the number of whole months since January 1970.
     pub fn month_number(self) -> u64 {
         (12 * self.year + self.month).saturating_sub(12 * 1970 + 1)
     }
 
-    /// The first day of the month with this [`Self::month_number`].
+    /// Returns the first day of the month with the given [`Self::month_number`].
     pub fn of_month_number(number: u64) -> Self {
         Self {
             year: 1970 + number / 12,
@@ -113,7 +113,7 @@ impl fmt::Display for Date {
     }
 }
 
-/// A time in UTC, as `2026-12-31 23:59`.
+/// Formats a time in UTC, such as `2026-12-31 23:59`.
 pub fn format_time(at: Timestamp) -> String {
     let minutes = at.0 % DAY_MS / 60_000;
     format!("{} {:02}:{:02}", Date::of(at), minutes / 60, minutes % 60)

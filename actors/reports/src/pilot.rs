@@ -1,4 +1,4 @@
-//! The figures behind the exit criteria of a pilot that only the decision log has.
+//! Measures progress towards the pilot exit criteria that can only be checked against the decision log.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::agreement::Comparison;
 use crate::period::Period;
 use crate::source::{Error, Source};
 
-/// Long enough for a pilot that repeats each of its weeks twice.
+/// Covers a pilot even if each of its planned weeks has to be repeated twice.
 const PILOT_DAYS: u64 = 90;
 
 /// The progress of a pilot. Counts cover the last 90 days.
@@ -23,21 +23,22 @@ pub struct Progress {
     pub decided: u64,
     /// Containers with an X-ray image, no find and no pending decision.
     pub compliant_scans: u64,
-    /// Containers with a result of both processes.
+    /// Containers with a result from both Portcullis and the port's existing process.
     pub compared: u64,
-    /// Those of them on which the processes differ.
+    /// Compared containers on which the two processes disagree.
     pub disagreements: u64,
-    /// The last switch of a lane to enforcement.
+    /// The last time that a lane was switched from observe-only to enforcement.
     pub enforced_at: Option<Timestamp>,
     /// The name of the last drill that passed.
     pub passed_drill: Option<String>,
 }
 
-/// Estimates the shipments among compliant scans. Training may find fewer, because it also joins similar images.
+/// Estimates the number of distinct shipments among compliant scans. Training may count fewer, because it also groups
+/// similar images.
 #[derive(Debug, Default)]
 pub struct Shipments {
     keys: BTreeSet<String>,
-    /// The shipments so far.
+    /// The number of distinct shipments seen so far.
     pub count: u64,
 }
 
@@ -65,7 +66,7 @@ fn is_settled(stage: Stage) -> bool {
     )
 }
 
-/// The period that the counts cover.
+/// Returns the period that the counts cover.
 pub fn period(now: Timestamp) -> Period {
     Period::last_days(PILOT_DAYS, now.plus_millis(1))
 }
@@ -73,7 +74,7 @@ pub fn period(now: Timestamp) -> Period {
 /// Computes the progress up to `now`.
 ///
 /// # Errors
-/// [`Error::Source`].
+/// Fails with [`Error::Source`] if the source cannot be read.
 pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> {
     let period = period(now);
     let agreement = Comparison::of(source, period)?.overall.agreement;

@@ -1,4 +1,4 @@
-//! How a report reads the decision log: as streams of fact rows and of administrative events.
+//! The input to reports: streams of fact rows and administrative events derived from the decision log.
 
 use std::collections::BTreeMap;
 
@@ -11,15 +11,15 @@ use portcullis_domain::policy::Tier;
 use crate::facts::{Facts, Tracked};
 use crate::period::{LATEST, Period};
 
-/// Why there is no report.
+/// An error computing a report.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The request makes no sense.
+    /// The request is invalid.
     #[error("{field}: {why}")]
     Request {
-        /// The field of the request.
+        /// The name of the invalid field.
         field: &'static str,
-        /// What is wrong, and what to do.
+        /// Describes the problem and how to fix it.
         why: String,
     },
     /// The source could not be read.
@@ -27,18 +27,20 @@ pub enum Error {
     Source(Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// One snapshot of a projection of the decision log. A report may read it several times, and keeps tallies instead of rows.
+/// A consistent snapshot of a projection of the decision log. Reports may read it several times, and aggregate rows
+/// instead of storing them.
 pub trait Source {
-    /// Visits the inspections that were announced in a period, oldest first, including withdrawn ones and without exercises.
+    /// Visits the inspections announced in `period`, oldest first. Includes withdrawn inspections and excludes
+    /// exercises.
     ///
     /// # Errors
-    /// [`Error::Source`].
+    /// Fails with [`Error::Source`] if the source cannot be read.
     fn inspections(&self, period: Period, visit: &mut dyn FnMut(&Facts)) -> Result<(), Error>;
 
     /// Visits the inspections whose [`Facts::active_at`] is `since` or later, in any order.
     ///
     /// # Errors
-    /// [`Error::Source`].
+    /// Fails with [`Error::Source`] if the source cannot be read.
     fn active_since(&self, since: Timestamp, visit: &mut dyn FnMut(&Facts)) -> Result<(), Error> {
         let (from, until) = (Timestamp::ZERO, LATEST);
         self.inspections(Period { from, until }, &mut |facts| {
@@ -51,29 +53,32 @@ pub trait Source {
     /// Visits the events that satisfy [`is_administrative`], in order from the start of the log to just before `until`.
     ///
     /// # Errors
-    /// [`Error::Source`].
+    /// Fails with [`Error::Source`] if the source cannot be read.
     fn events(&self, until: Timestamp, visit: &mut dyn FnMut(EntryNo, &Leaf)) -> Result<(), Error>;
 
-    /// Visits the inspections that a policy judged in shadow, each with the tier that this policy gave it.
+    /// Visits each inspection that `policy` assessed in shadow mode, with the tier that it assigned.
     ///
     /// # Errors
-    /// [`Error::Source`].
+    /// Fails with [`Error::Source`] if the source cannot be read.
     fn shadowed(&self, policy: Digest, visit: &mut dyn FnMut(&Facts, Tier)) -> Result<(), Error>;
 }
 
-/// A source in memory, for simulations and tests.
+/// An in-memory source for simulations and tests.
 #[derive(Debug, Clone, Default)]
 pub struct MemorySource {
     /// The fact rows.
     pub rows: BTreeMap<InspectionNo, Facts>,
     /// The administrative events.
     pub events: Vec<(EntryNo, Leaf)>,
-    /// The tiers of policies in shadow.
+    /// The tiers assigned by shadow policies, keyed by policy digest and inspection.
     pub shadow: BTreeMap<(Digest, InspectionNo), Tier>,
 }
 
-/// Whether [`Source::events`] has an event: lanes, nodes, policies, models, rules, lists, approvals, alarms, roles, retention and
-/// drills, and a pilot's reference results, but nothing else that grows with traffic: every report reads all of these.
+/// Returns whether [`Source::events`] includes `event`.
+///
+/// Included are events about lanes, nodes, policies, models, rules, lists, approvals, alarms, roles, retention and
+/// drills, and a pilot's reference results. Other events whose number grows with traffic are excluded, because every
+/// report reads the whole stream.
 pub fn is_administrative(event: &Event) -> bool {
     match event {
         Event::UserChanged { change, .. } => !change.is_login(),
@@ -106,14 +111,14 @@ pub fn is_administrative(event: &Event) -> bool {
 }
 
 impl Error {
-    /// An invalid request.
+    /// Creates an error for an invalid request field.
     pub fn request(field: &'static str, why: impl Into<String>) -> Self {
         Self::Request { field, why: why.into() }
     }
 }
 
 impl MemorySource {
-    /// The projection of a whole decision log.
+    /// Builds a source by replaying a complete decision log.
     pub fn of_log(leaves: impl IntoIterator<Item = Leaf>) -> Self {
         let (mut source, mut cases) = (Self::default(), BTreeMap::new());
         for (entry, leaf) in (0..).map(EntryNo).zip(leaves) {

@@ -1,4 +1,4 @@
-//! Estimators with 95 % intervals, and the cells that show them.
+//! Estimators with 95 % confidence intervals, and their conversion to report cells.
 
 mod distributions;
 
@@ -8,31 +8,31 @@ use crate::document::{Cell, Measure, Unit};
 
 pub use distributions::{beta_cdf, beta_quantile, binomial_tail, gamma_quantile, normal_upper, student_upper};
 
-/// A 95 % interval leaves this much on each side.
+/// The probability in each tail of a two-sided 95 % interval.
 pub const TAIL: f64 = 0.025;
 /// The normal quantile of [`TAIL`].
 pub const Z: f64 = 1.959_963_984_540_054;
-/// With fewer observations, a cell says so instead of giving a number.
+/// The minimum sample size for an estimate. Below it, a cell shows "too few".
 pub const MIN_OBSERVATIONS: u64 = 20;
 
-/// Events among trials.
+/// A binomial proportion: `events` out of `total` trials.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rate {
-    /// The events.
+    /// The number of events.
     pub events: u64,
-    /// The trials.
+    /// The number of trials.
     pub total: u64,
 }
 
-/// The Mantel-Haenszel ratio of a group's rate to that of the others, pooled over strata.
+/// The Mantel-Haenszel ratio of a group's rate to the rate outside the group, pooled over strata.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct PooledRatio {
     numerator: f64,
     denominator: f64,
     variance: f64,
-    /// The group's events and trials in the strata that have others to compare with.
+    /// The group's events and trials, counting only strata that also have trials outside the group.
     pub compared: Rate,
-    /// The events that it would have had there at the others' rates.
+    /// The group's expected events in those strata, at the rates observed outside the group.
     pub expected: f64,
 }
 
@@ -43,13 +43,13 @@ impl Rate {
         self.total += 1;
     }
 
-    /// Counts further trials.
+    /// Adds the counts of `other`.
     pub fn merge(&mut self, other: Self) {
         self.events += other.events;
         self.total += other.total;
     }
 
-    /// The trials that are not among `part`.
+    /// Subtracts the counts of `part`, which must be a subset.
     #[must_use]
     pub fn without(self, part: Self) -> Self {
         Self {
@@ -58,12 +58,12 @@ impl Rate {
         }
     }
 
-    /// The share; 0 without trials.
+    /// Returns `events / total`, or 0 if there are no trials.
     pub fn value(self) -> f64 {
         self.events as f64 / self.total.max(1) as f64
     }
 
-    /// The exact interval of Clopper and Pearson, which also holds for a few events.
+    /// Returns the exact Clopper-Pearson interval, which is valid even with few events.
     pub fn interval(self) -> (f64, f64) {
         let (events, others) = (self.events as f64, self.total.saturating_sub(self.events) as f64);
         let lower = |events: f64, others: f64| match events > 0.0 {
@@ -73,7 +73,7 @@ impl Rate {
         (lower(events, others), 1.0 - lower(others, events))
     }
 
-    /// The share with its counts and interval, or too few.
+    /// Returns a cell with the rate, counts and interval, or `Cell::TooFew` if the sample is too small.
     pub fn cell(self) -> Cell {
         enough(self.total, MIN_OBSERVATIONS, || Measure {
             value: self.value(),
@@ -100,7 +100,7 @@ impl PooledRatio {
         self.expected += n * c / m;
     }
 
-    /// Adds the strata of another.
+    /// Adds the strata of `other`.
     pub fn merge(&mut self, other: &Self) {
         self.numerator += other.numerator;
         self.denominator += other.denominator;
@@ -109,13 +109,13 @@ impl PooledRatio {
         self.expected += other.expected;
     }
 
-    /// The ratio. It is infinite if only the group has events, and not a number if nobody has.
+    /// Returns the ratio, which is infinite if only the group has events and NaN if there are no events at all.
     pub fn value(&self) -> f64 {
         self.numerator / self.denominator
     }
 
-    /// The ratios that a score test with the normal quantile `z` does not reject. The variance is that of Greenland and Robins.
-    /// Unlike an interval around the logarithm, this one exists when either side has no events.
+    /// Returns the score interval for the normal quantile `z`, using the Greenland-Robins variance. Unlike a log-based
+    /// interval, it is defined even if either side has no events.
     pub fn interval(&self, z: f64) -> (f64, f64) {
         let (product, spread) = (self.numerator * self.denominator, z * z * self.variance.max(0.0));
         let far = 2.0 * product + spread + sqrt(spread * (4.0 * product + spread));
@@ -129,7 +129,7 @@ impl PooledRatio {
     }
 }
 
-/// The measure if there are enough observations, and otherwise [`Cell::TooFew`].
+/// Evaluates `measure` if there are at least `need` observations. Otherwise returns [`Cell::TooFew`].
 pub fn enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
     match have >= need {
         true => Cell::Measure(measure()),
@@ -137,13 +137,13 @@ pub fn enough(have: u64, need: u64, measure: impl FnOnce() -> Measure) -> Cell {
     }
 }
 
-/// The exact interval for the mean of a Poisson count (Garwood).
+/// Returns the exact (Garwood) interval for the mean of a Poisson count.
 pub fn poisson_interval(count: u64) -> (f64, f64) {
     weighted_count_interval(count as f64, count as f64, 1.0)
 }
 
-/// The gamma interval of Fay and Feuer for a weighted sum of rare events. `heaviest` is the largest weight that an event could
-/// have had, so the upper bound stays honest when none was observed.
+/// Returns the Fay-Feuer gamma interval for a weighted sum of rare events. `max_weight` is the largest possible weight
+/// of an event, which keeps the upper bound valid when no event was observed.
 pub fn weighted_count_interval(sum: f64, variance: f64, heaviest: f64) -> (f64, f64) {
     let quantile = |mean: f64, variance: f64, probability| match mean > 0.0 && variance > 0.0 {
         true => variance / mean * gamma_quantile(mean * mean / variance, probability),
@@ -155,7 +155,8 @@ pub fn weighted_count_interval(sum: f64, variance: f64, heaviest: f64) -> (f64, 
     )
 }
 
-/// The quantile of ascending values, with a distribution-free interval from their order statistics. It takes ten values above it.
+/// Returns the `share` quantile of values sorted in ascending order, with a distribution-free interval from their order
+/// statistics. Requires at least ten values above the quantile.
 pub fn quantile_cell(sorted: &[f32], share: f64, unit: Unit) -> Cell {
     let count = sorted.len() as u64;
     let need = MIN_OBSERVATIONS.max((10.0 / (1.0 - share)).round() as u64);
@@ -171,7 +172,7 @@ pub fn quantile_cell(sorted: &[f32], share: f64, unit: Unit) -> Cell {
     })
 }
 
-/// The mean of values that cannot be negative, from their count, sum and sum of squares, with Student's interval.
+/// Returns the mean of non-negative values with a Student's t interval, given their count, sum and sum of squares.
 pub fn mean_cell(count: u64, sum: f64, squares: f64, unit: Unit) -> Cell {
     enough(count, MIN_OBSERVATIONS, || {
         let n = count as f64;
@@ -185,7 +186,8 @@ pub fn mean_cell(count: u64, sum: f64, squares: f64, unit: Unit) -> Cell {
     })
 }
 
-/// The first cell minus the second. The interval combines theirs as Newcombe's does (MOVER), for independent samples.
+/// Returns `first - second`. The intervals are combined with Newcombe's method (MOVER), which assumes independent
+/// samples.
 pub fn difference(first: &Cell, second: &Cell) -> Cell {
     match (first, second) {
         (Cell::Count(first), Cell::Count(second)) => {

@@ -1,6 +1,6 @@
-//! The figures of a supervisor's front page: the last seven days in periods of 24 hours.
+//! Computes the metrics for the supervisor's dashboard: the last seven days, in 24-hour periods.
 //!
-//! Unlike the other reports, it counts an event when it happened, however long ago its container was announced.
+//! Unlike the other reports, this report groups events by when they happened, not by when the container was announced.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Timestamp;
@@ -13,7 +13,7 @@ use crate::source::{Error, Source};
 
 const DAYS: u64 = 7;
 
-/// Id, title and definition.
+/// `(id, title, definition)` of each column.
 const COLUMNS: [(&str, &str, &str); 6] = [
     ("arrivals", "Arrivals", "Containers that became ready."),
     ("scans", "Scans", "Containers whose scan began."),
@@ -44,7 +44,7 @@ struct Day {
 /// Computes the report up to and including `now`.
 ///
 /// # Errors
-/// When the source fails.
+/// Fails if the source cannot be read.
 pub fn report(source: &dyn Source, now: Timestamp) -> Result<Document, Error> {
     let week = Period::last_days(DAYS, now.plus_millis(1));
     let mut days = Vec::from_iter(week.parts(DAYS).map(Day::new));
@@ -76,12 +76,12 @@ pub fn report(source: &dyn Source, now: Timestamp) -> Result<Document, Error> {
     })
 }
 
-/// When it stopped waiting for an officer; none while it waits.
+/// Returns when the case left the officers' backlog, or `None` if it is still waiting.
 fn decided_at(facts: &Facts) -> Option<Timestamp> {
     let times = &facts.timeline;
     match facts.stage {
         Stage::UnderReview | Stage::Held => None,
-        // The time of a seizure is not kept once the container has left.
+        // The seizure time is no longer available once the container has left, so approximate it.
         Stage::Departed | Stage::Closed if times.seized => {
             Some(facts.examination.as_ref().map_or(times.changed_at, |one| one.at))
         }
@@ -106,7 +106,7 @@ impl Day {
         let (times, period) = (&facts.timeline, self.period);
         let within = |at: Option<Timestamp>| at.is_some_and(|at| period.contains(at));
         self.arrivals += u64::from(period.contains(times.ready_at));
-        // An installed scanner makes no pass, so its scan counts with the result.
+        // Scans by installed scanners have no pass time, so use the time of the result.
         let scanned_at = times.pass_at.or(times.stopped_at).or(times.released_at);
         self.scans += u64::from(period.contains(scanned_at.unwrap_or(times.changed_at)) && facts.is_scanned());
         let find = facts.examination.as_ref().filter(|one| !one.families.is_empty());
@@ -149,7 +149,7 @@ mod tests {
 
     const NOW: u64 = 100 * DAY_MS;
 
-    /// Announced a month ago, and stopped so many hours ago.
+    /// Returns a case that was announced a month ago and stopped `hours` hours ago.
     fn stopped(no: u64, hours: u64, stage: Stage) -> Facts {
         let (terminal, source) = ("T1".parse().unwrap(), "tos".parse().unwrap());
         let mut facts = Facts::new(InspectionNo(no), Timestamp(NOW - 30 * DAY_MS), terminal, source);
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn scans_and_release_time_are_those_of_the_kpi_report() {
         let mut source = MemorySource::default();
-        // A third is scanned by an installed scanner, and the rest is released on documents at once.
+        // An installed scanner scans a third of the containers. The rest are released immediately on documents.
         source.extend((1..=180).map(|no| {
             let (mut facts, scanned) = (stopped(no, 5, Stage::Released), no <= 60);
             (facts.announced_at, facts.timeline.stopped_at) = (facts.timeline.ready_at, None);

@@ -1,8 +1,9 @@
 //! The transparency report: monthly totals for the public.
 //!
-//! Every figure is a function of counts that are rounded down to tens, for whole calendar months that are over. A month so has
-//! the same cells in every report, and neither totals nor shifted periods reveal more than those cells do. Nothing is broken
-//! down by origin, goods, trader, lane or time of day, and nothing concerns risk scores, rules, random samples or misses.
+//! Every value is derived from counts for completed calendar months, rounded down to a multiple of ten. A month
+//! therefore has the same cells in every report, and neither totals nor shifted periods reveal anything more. The
+//! report has no breakdown by origin, goods, trader, lane or time of day, and omits risk scores, rules, random samples
+//! and misses.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ pub const DEFAULT_MONTHS: u64 = 12;
 /// Counts are rounded down to a multiple of this, and suppressed below it.
 const STEP: u64 = 10;
 
-/// The id, title and definition of each count, and the containers that it counts.
+/// `(id, title, definition, predicate that selects the containers to count)`.
 type Count = (&'static str, &'static str, &'static str, fn(&Facts) -> bool);
 
 const COUNTS: [Count; 8] = [
@@ -59,7 +60,7 @@ const COUNTS: [Count; 8] = [
         |facts| facts.release_ms().is_some_and(|ms| ms <= DAY_MS),
     ),
 ];
-/// The id, title and definition of each rate, and the positions of its two counts.
+/// `(id, title, definition, numerator, denominator)`. The last two are indices into `COUNTS`.
 const RATES: [(&str, &str, &str, usize, usize); 4] = [
     (
         "controlled",
@@ -94,11 +95,12 @@ const RATES: [(&str, &str, &str, usize, usize); 4] = [
 #[derive(Debug, Clone, Copy, Default)]
 struct Month {
     counts: [u64; COUNTS.len()],
-    /// The built-in families, then all that the port defines: their names are not for the public.
+    /// Finds per built-in threat family. The last element combines all port-defined families, whose names must not be
+    /// published.
     families: [u64; ThreatFamily::ALL.len() + 1],
 }
 
-/// The last [`DEFAULT_MONTHS`] whole months before `until`.
+/// Returns the last [`DEFAULT_MONTHS`] whole months before `until`.
 pub fn default_period(until: Timestamp) -> Period {
     let month = Date::of(until).month_number();
     let start = |month| Date::of_month_number(month).start();
@@ -108,10 +110,10 @@ pub fn default_period(until: Timestamp) -> Period {
     }
 }
 
-/// Computes the report for the whole months of `asked` that are over by `now`.
+/// Computes the report for the whole months within `requested` that have ended by `now`.
 ///
 /// # Errors
-/// When the source fails.
+/// Fails if the source cannot be read.
 pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Document, Error> {
     let start = |month| Date::of_month_number(month).start();
     let end = Date::of(asked.until.min(now)).month_number();
@@ -130,7 +132,8 @@ pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Docu
                 .add(facts);
         }
     })?;
-    // Or a missing row would tell no containers from a few.
+    // Give every month since bootstrap a row. Otherwise readers could distinguish zero containers from a suppressed
+    // count.
     let mut founded = None;
     source.events(period.until, &mut |_, leaf| {
         founded = founded.or(Some(Date::of(leaf.at).month_number()))
@@ -138,7 +141,7 @@ pub fn report(source: &dyn Source, asked: Period, now: Timestamp) -> Result<Docu
     for month in founded.unwrap_or(end).max(first)..end {
         months.entry(month).or_default();
     }
-    // From here on, nothing knows an exact count.
+    // Exact counts are discarded here, so the code below cannot leak them.
     let months = Vec::from_iter(months.into_iter().map(|(number, month)| (number, month.rounded())));
     let mut notes = vec![
         "This page shows how many containers customs controlled in this port, and what it found. Software proposes which \
@@ -198,7 +201,7 @@ impl Month {
 
 fn sections(months: &[(u64, Month)]) -> Vec<Section> {
     let total = months.iter().fold(Month::default(), |sum, (_, month)| sum.plus(month));
-    // `cells` gets a month or the total, and by how much each of its counts can be too low.
+    // `cells` takes a month (or the total) and the maximum amount by which rounding reduced each count.
     let table = |id: &str, title: &str, columns, with_total: bool, cells: &dyn Fn(&Month, u64) -> Vec<Cell>| {
         let mut rows = Vec::from_iter(months.iter().map(|(number, month)| {
             let Date {

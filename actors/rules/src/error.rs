@@ -2,23 +2,23 @@
 
 use thiserror::Error;
 
-/// Characters that an excerpt shows on each side of the position.
+/// The number of characters that an excerpt shows on each side of the error.
 const CONTEXT: usize = 50;
 
-/// Why a text is not a valid rule.
+/// An error in the source text of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("line {line}, column {column}: {message}")]
 pub struct CompileError {
-    /// The line, from 1.
+    /// The 1-based line number.
     pub line: usize,
-    /// The column in characters, from 1.
+    /// The 1-based column, in characters.
     pub column: usize,
-    /// What is wrong and, where possible, what to write instead.
+    /// Describes the problem and, where possible, suggests a fix.
     pub message: String,
 }
 
 impl CompileError {
-    /// An error at a byte offset of the source.
+    /// Creates an error at a byte offset in `source`.
     pub(crate) fn at(source: &str, offset: usize, message: impl Into<String>) -> Self {
         let (mut line, mut column) = (1, 1);
         for (_, c) in source.char_indices().take_while(|(at, _)| *at < offset) {
@@ -31,7 +31,8 @@ impl CompileError {
         }
     }
 
-    /// Two lines for a terminal: the part of `source` around the error, and a caret under its position.
+    /// Formats two lines for terminal output: the text of `source` around the error, and a caret under the error
+    /// position.
     pub fn excerpt(&self, source: &str) -> String {
         let line = source.lines().nth(self.line.saturating_sub(1)).unwrap_or_default();
         let before = self.column.saturating_sub(1);

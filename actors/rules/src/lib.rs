@@ -1,8 +1,11 @@
-//! The compiler for targeting rules: from a typed subset of CEL to a [`Condition`].
-//! The manual is `docs/reference/rule-language.md`.
+//! Compiles targeting rules, written in a typed subset of CEL, to a [`Condition`]. The language is documented in
+//! `docs/reference/rule-language.md`.
 //!
-//! The `cel` crate only parses. Its interpreter has no type check and no step budget, and is not deterministic, so
-//! [`portcullis_domain::targeting`] evaluates.
+//! Start with `compile`, which checks input limits (`precheck`), parses the text and type-checks the tree
+//! (`translate`).
+//!
+//! The `cel` crate is used only for parsing, because its interpreter is not deterministic and has no type checking or
+//! step budget. Conditions are evaluated by [`portcullis_domain::targeting`].
 //!
 //! ```
 //! assert!(portcullis_rules::compile("goods.exists(g, g.hs_code.startsWith('93'))").is_ok());
@@ -38,14 +41,14 @@ pub fn compile(source: &str) -> Result<Condition, CompileError> {
     translate::condition(source, &positions, &tree)
 }
 
-/// Rewords the parser's first error, whose own text lists grammar tokens.
+/// Converts the parser's first error to a readable message. The original text lists grammar tokens.
 fn syntax_error(source: &str, errors: &ParseErrors) -> CompileError {
     let Some(error) = errors.errors.iter().find(|error| error.pos.0 > 0) else {
         return CompileError::at(source, 0, "syntax error");
     };
     let [line, column] = [error.pos.0, error.pos.1].map(|number| usize::try_from(number).unwrap_or(1).max(1));
     let line_start: usize = source.split_inclusive('\n').take(line - 1).map(str::len).sum();
-    // The parser counts columns in characters, except in the errors of macros.
+    // The parser reports columns in characters, except for macro errors, where it uses bytes.
     let in_macro = error.msg.contains("has()") || error.msg.contains("simple name");
     let offset = match in_macro {
         true => Some(column - 1),

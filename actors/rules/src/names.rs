@@ -2,20 +2,20 @@
 
 use portcullis_domain::targeting::Field;
 
-/// A name that a rule can read.
+/// Describes a field or list that a rule can read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FieldInfo {
     /// The name. `item` stands for the variable of `goods.exists` or `goods.all`.
     pub name: &'static str,
     /// The CEL type, such as `int` or `list(string)`.
     pub type_name: &'static str,
-    /// Whether it can be missing, so that `has()` is useful.
+    /// Whether the value can be missing, which a rule can test with `has()`.
     pub optional: bool,
-    /// What it holds, in one sentence.
+    /// A one-sentence description of the value.
     pub description: &'static str,
 }
 
-/// The lists: name, type and description.
+/// `(name, type, description)` of each list.
 pub(crate) const LISTS: [(&str, &str, &str); 4] = [
     ("goods", "list(item)", "Goods items of all declarations."),
     ("seals", "list(string)", "Seal numbers as declared."),
@@ -31,7 +31,7 @@ pub(crate) const LISTS: [(&str, &str, &str); 4] = [
     ),
 ];
 
-/// Every name that a rule can read: the fields of the container, the fields of a goods item, then the lists.
+/// Returns every name that a rule can read: container fields, then goods item fields, then lists.
 pub fn fields() -> Vec<FieldInfo> {
     let values = Field::ALL.iter().map(|field| FieldInfo {
         name: field.name(),
@@ -48,17 +48,18 @@ pub fn fields() -> Vec<FieldInfo> {
     values.chain(lists).collect()
 }
 
-/// The name of a field without `container.` or `item.`.
+/// Returns the field's name without the `container.` or `item.` prefix.
 pub(crate) fn short_name(field: Field) -> &'static str {
     field.name().rsplit('.').next().unwrap_or_default()
 }
 
-/// The candidate whose key is closest to `written`, if it is a likely typo or a part of the key. The first wins a tie.
+/// Returns the candidate whose key is closest to `input`, among likely typos and substring matches. Ties go to the
+/// first candidate.
 pub(crate) fn closest<'a, T>(written: &str, candidates: impl IntoIterator<Item = (&'a str, T)>) -> Option<T> {
     let written = written.to_ascii_lowercase();
     let scored = candidates.into_iter().filter_map(|(key, candidate)| {
         let key = key.to_ascii_lowercase();
-        // Also keeps the quadratic edit distance away from long input.
+        // This check also avoids computing the quadratic edit distance on long input.
         if written.len() > 2 * key.len() + 8 {
             return None;
         }

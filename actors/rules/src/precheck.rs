@@ -1,13 +1,13 @@
 //! A linear scan of the source before it is parsed.
 //!
-//! The scan bounds the length and the nesting, keeps input away from the error recovery of its lexer, and explains common
-//! mistakes better than a syntax error can.
+//! The scan limits length and nesting, rejects input that would trigger the CEL lexer's error recovery, and gives
+//! common mistakes a clearer message than the parser would.
 
 use crate::error::CompileError;
 
-/// The longest rule, in bytes.
+/// The maximum length of a rule, in bytes.
 pub const SOURCE_MAX: usize = 4096;
-/// The deepest nesting of parentheses and square brackets.
+/// The maximum nesting depth of parentheses and square brackets.
 pub const BRACKETS_MAX: usize = 12;
 
 /// A byte offset and a message.
@@ -78,7 +78,7 @@ fn scan(source: &str) -> Result<(), Problem> {
     }
 }
 
-/// The length of the name or number at the start of `rest`.
+/// Returns the length of the identifier or number at the start of `rest`, in bytes.
 fn word(rest: &str) -> Result<usize, &'static str> {
     let len = rest
         .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
@@ -88,7 +88,8 @@ fn word(rest: &str) -> Result<usize, &'static str> {
         "and" => Err("write `&&` instead of `and`"),
         "or" => Err("write `||` instead of `or`"),
         "not" => Err("write `!(...)` instead of `not`"),
-        // The lexer would also find such a prefix at the end of a number, as in `1r"..."`.
+        // Check the last letter, because the lexer also accepts an `r` or `b` prefix right after a number, as in
+        // `1r"..."`.
         lower if after.starts_with(['"', '\'']) && lower.ends_with(['r', 'b']) => {
             Err("raw strings and bytes are not supported; write a plain string")
         }
@@ -96,7 +97,7 @@ fn word(rest: &str) -> Result<usize, &'static str> {
     }
 }
 
-/// The length of the string literal at the start of `rest`, with its quotes.
+/// Returns the length of the string literal at the start of `rest` in bytes, including the quotes.
 fn string(rest: &str, quote: char) -> Result<usize, Problem> {
     if rest.starts_with("\"\"\"") || rest.starts_with("'''") {
         return Err((0, "triple-quoted strings are not supported".to_owned()));

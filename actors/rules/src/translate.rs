@@ -1,4 +1,4 @@
-//! Translation of the CEL syntax tree into the domain's expression tree, with name resolution and type errors.
+//! Translates the CEL syntax tree to the domain's expression tree, resolving names and checking types.
 
 use cel::common::ast::{
     CallExpr, ComprehensionExpr, Expr as Cel, IdedExpr as Node, LiteralValue, SelectExpr, SourceInfo, operators,
@@ -30,7 +30,7 @@ const BINARY: [(&str, BinaryOp); 14] = [
     ("contains", BinaryOp::Contains),
 ];
 
-/// The functions, each with an example of its use.
+/// The supported functions, each with a usage example for error messages.
 const FUNCTIONS: [(&str, &str); 8] = [
     ("startsWith", "container.number.startsWith(\"MSK\")"),
     ("endsWith", "container.size_type.endsWith(\"R1\")"),
@@ -71,7 +71,7 @@ struct Translator<'a> {
 }
 
 impl Translator<'_> {
-    /// An error at the start of a name, a literal or a function name, or at an operator.
+    /// Creates an error located at the start of `node`'s identifier, literal or function name, or at its operator.
     fn error(&self, mut node: &Node, message: impl Into<String>) -> CompileError {
         while let Cel::Select(select) = &node.expr {
             node = &select.operand;
@@ -87,7 +87,8 @@ impl Translator<'_> {
         CompileError::at(self.source, offset, message)
     }
 
-    /// Translates a node that must have the type `wanted`. `user` names the construct that needs it.
+    /// Translates a node that must have the type `expected`. `context` names the enclosing construct in the error
+    /// message.
     fn typed(&self, node: &Node, wanted: Type, user: &str) -> Result<Expr, CompileError> {
         match self.expr(node)? {
             (expr, found) if found == wanted => Ok(expr),
@@ -122,7 +123,7 @@ impl Translator<'_> {
         }
     }
 
-    /// A field as it has to be written at this place.
+    /// Returns the syntax for accessing `field` in the current scope.
     fn spelling(&self, field: Field) -> String {
         match (field.is_of_item(), self.variable) {
             (false, _) => field.name().to_owned(),
@@ -131,7 +132,7 @@ impl Translator<'_> {
         }
     }
 
-    /// The field or list closest to `name`. Fields of an item win a tie if `of_item` is set.
+    /// Suggests the field or list closest to `name`. Ties go to goods item fields if `prefer_item_fields` is set.
     fn suggestion(&self, name: &str, of_item: bool) -> Option<String> {
         let mut fields = Field::ALL.to_vec();
         fields.sort_by_key(|field| field.is_of_item() != of_item);
@@ -201,7 +202,7 @@ impl Translator<'_> {
         }
     }
 
-    /// The operands of a chain of `&&` or of `||`, which the parser returns as a tree.
+    /// Flattens a chain of `&&` or `||`, which the parser returns as a tree, into its operands.
     fn operands(&self, chain: &Node, operator: &str) -> Result<Vec<Expr>, CompileError> {
         let user = format!("`{}`", operator.trim_matches('_'));
         let mut operands = Vec::new();
@@ -248,8 +249,8 @@ impl Translator<'_> {
         Ok((Expr::Binary(op, Box::new(left), Box::new(right)), result))
     }
 
-    /// Refuses a string literal that `subject` never equals, or never contains unless it is compared as a `whole`: such a test would
-    /// silently never match.
+    /// Rejects a string literal that can never match `subject`, because the test would silently always fail. Checks for
+    /// equality if `exact` is set, and for a substring otherwise.
     fn check_literal(&self, subject: &Expr, literal: &Node, whole: bool) -> Result<(), CompileError> {
         let Cel::Literal(LiteralValue::String(text)) = &literal.expr else {
             return Ok(());
@@ -400,7 +401,7 @@ fn ascending<T: Ord>(mut list: Vec<T>) -> Vec<T> {
     list
 }
 
-/// Advice for an integer that meets a string, where the operand of type `literal` is the one to change.
+/// Returns a hint for a type mismatch between an integer and a string. `literal` is the type of the operand to change.
 fn quoting_hint(types: [Type; 2], literal: Type) -> &'static str {
     match (types.contains(&Type::Int) && types.contains(&Type::String), literal) {
         (true, Type::Int) => "; put the number in quotes",

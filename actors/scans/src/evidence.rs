@@ -1,4 +1,4 @@
-//! Recorded readings as evidence, by the interpreters that a lane runs.
+//! Converts recorded readings to evidence, using the same interpreters as a live lane.
 
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, Interpreter, Trajectory};
@@ -6,7 +6,7 @@ use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
 use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
 use portcullis_domain::reading::ReadingContent;
 
-/// Readings with the sample numbers that a device would give them.
+/// Pairs each reading with the sample number that a live device would assign.
 pub fn numbered(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, &ReadingContent)> {
     let mut sample = 0;
     readings.iter().map(move |content| {
@@ -15,7 +15,7 @@ pub fn numbered(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, 
     })
 }
 
-/// What the readings of one sensor say; none if they say nothing.
+/// Interprets the readings of one sensor. Returns `None` if they yield no evidence.
 pub fn sensor_evidence(
     modality: Modality,
     readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
@@ -48,7 +48,7 @@ pub fn sensor_evidence(
     evidence_of(&known, modality, interpreter.version(), at)
 }
 
-/// A trajectory as evidence whose readings are not stored; none if it is empty.
+/// Converts a trajectory to evidence that has no stored readings. Returns `None` if the trajectory is empty.
 pub fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
     known.latest()?;
     let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());

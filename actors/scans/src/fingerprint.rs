@@ -1,4 +1,4 @@
-//! A perceptual hash of an X-ray image. `docs/adr/scans.md` has the measurement.
+//! Perceptual hashing of X-ray images. See `docs/adr/scans.md` for accuracy measurements.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::scan::Fingerprint;
@@ -8,20 +8,20 @@ use crate::scan_file::Scan;
 const COLUMNS: usize = 64;
 const ROWS: usize = 32;
 
-/// The perceptual hash, or else one of the exact pixels.
+/// Returns the perceptual hash of `scan`, falling back to an exact hash of its pixels.
 pub(crate) fn of(scan: &Scan) -> Fingerprint {
     let bytes = || Vec::from_iter(scan.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()));
     perceptual(scan).unwrap_or_else(|| exact(Digest::of(&bytes())))
 }
 
-/// One that matches only that of the same digest.
+/// Returns a fingerprint that matches only fingerprints built from the same digest.
 pub(crate) fn exact(digest: Digest) -> Fingerprint {
     let halves = [digest.0, Digest::of(&digest.0).0];
     Fingerprint(std::array::from_fn(|at| halves.as_flattened()[at]))
 }
 
-/// The signs of the diagonal Haar coefficients of the middle half of the rows. Roofs, floors and posts, which all containers share,
-/// cancel out. None for an image with too little structure to tell it from others.
+/// Hashes the signs of the diagonal Haar coefficients of the middle half of the rows. Roofs, floors and posts, which
+/// all containers share, cancel out. Returns `None` if the image has too little structure to be distinctive.
 fn perceptual(scan: &Scan) -> Option<Fingerprint> {
     let (width, height) = (scan.width as usize, scan.height as usize);
     let (top, rows) = (height / 4, height / 2);
@@ -31,7 +31,8 @@ fn perceptual(scan: &Scan) -> Option<Fingerprint> {
     let mean = |row: usize, column: usize| {
         let lines = top + row * rows / ROWS..top + (row + 1) * rows / ROWS;
         let edge = |column: usize| column * width / COLUMNS;
-        // The cells, and the bits of ties below, are symmetric, so that the hash of the mirror image follows from this one.
+        // Cell boundaries and the tie-breaking below are left-right symmetric, so the hash of a mirrored image can be
+        // derived from the original's hash.
         let span = match column < COLUMNS / 2 {
             true => edge(column)..edge(column + 1),
             false => width - edge(COLUMNS - column)..width - edge(COLUMNS - column - 1),
@@ -47,6 +48,7 @@ fn perceptual(scan: &Scan) -> Option<Fingerprint> {
         bits[bit / 8] |= u8::from(detail > 0.0 || (detail == 0.0 && column >= COLUMNS / 2)) << (bit % 8);
         untied += u32::from(detail != 0.0);
     }
-    // Where saturated air ties the cells, as in a noiseless empty container, different images would share those bits.
+    // Saturated air, as in a noiseless empty container, gives zero coefficients. With too many of them, different
+    // images would get similar hashes.
     (untied >= 320).then_some(Fingerprint(bits))
 }

@@ -1,5 +1,5 @@
-//! Pins what the X-ray interpreter computes from image files, so that an optimisation cannot change it unnoticed. The digests are those
-//! of 0.5.0. Update them only together with the interpreter's version or the shipped image model.
+//! Golden tests that stop an optimisation from silently changing the X-ray interpreter's output. The digests were
+//! recorded with 0.5.0. Update them only together with the interpreter's version or the shipped image model.
 
 use std::path::{Path, PathBuf};
 
@@ -12,7 +12,8 @@ use portcullis_test_support::Missing;
 
 const STRIP_COLUMNS: u32 = 75;
 
-/// Takes the image for a vehicle of 17 by 4.4 m. It bypasses `scan_file`, which has its own golden tests.
+/// Feeds an image to a new interpreter, assuming that it shows a vehicle of 17 by 4.4 m. Bypasses `scan_file`, which
+/// has its own golden tests.
 fn interpreter_of(file: &Path) -> RadiographyInterpreter {
     let image = &image::open(file).unwrap().into_luma8();
     let (length, height) = image.dimensions();
@@ -40,7 +41,7 @@ fn interpreter_of(file: &Path) -> RadiographyInterpreter {
     interpreter
 }
 
-/// The digest of each image's outline, mass, candidate features, and results by rules and by the shipped model.
+/// Hashes each image's outline, mass, candidate features, rule-based result and shipped-model result.
 fn digest_of_results(files: impl IntoIterator<Item = PathBuf>) -> String {
     let model: ImageModel = from_bytes(include_bytes!("../../../cluster-config/models/images.model")).unwrap();
     let (learned, manifest) = (ImageWeighing::Learned(model.into()), &Manifest::default());

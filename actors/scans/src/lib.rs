@@ -1,10 +1,12 @@
-//! The files of installed scanners and portals, as records, readings and evidence. It does no I/O. Internal to Portcullis, except
-//! for what `portcullis-learning` re-exports.
+//! Converts the files written by installed scanners and radiation portals to records, readings and evidence. The crate
+//! does no I/O. It is internal to Portcullis, except for the items that `portcullis-learning` re-exports.
 //!
-//! - [`record`]: a device's XML, JSON or CSV records, read through a mapping, and a portal's daily file
-//! - [`scan_file`], [`recording`]: an image or an N42 file as the readings of a device
-//! - [`originals`]: the files of one record as evidence about each of its containers
-//! - [`projection`], [`practice`]: synthetic threats in real scans, and exercises made of them
+//! Start with `originals`, which ties the decoders together.
+//!
+//! - [`record`] parses a device's XML, JSON or CSV records using a mapping, and a portal's daily file.
+//! - [`scan_file`] and [`recording`] decode images and N42 files into device readings.
+//! - [`originals`] turns the files of one record into evidence for each of its containers.
+//! - [`projection`] inserts synthetic threats into real scans, and [`practice`] builds exercises from them.
 
 mod device_file;
 mod evidence;

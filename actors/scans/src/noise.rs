@@ -1,38 +1,38 @@
-//! Random numbers that are fixed by a seed and a place in the sequence, the same on every platform.
+//! Seeded random numbers that are reproducible on every platform.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
-/// Above this mean the normal distribution stands in for Poisson's.
+/// Above this mean, the Poisson distribution is approximated by a normal distribution.
 const NORMAL_ABOVE: f64 = 200.0;
 
 /// A stream of random values.
 #[derive(Debug, Clone)]
 pub struct Noise {
     rng: ChaCha8Rng,
-    /// The second value of the last pair, not used yet.
+    /// The unused second value of the last pair of normal samples.
     spare: Option<f64>,
 }
 
 impl Noise {
-    /// The stream with this number under this seed. No two streams of a seed have anything in common.
+    /// Creates stream number `stream` for `seed`. Different streams of the same seed are independent.
     pub fn new(seed: u64, stream: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(stream);
         Self { rng, spare: None }
     }
 
-    /// Uniform in [0, 1).
+    /// Samples uniformly from [0, 1).
     pub fn unit(&mut self) -> f64 {
         (self.rng.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// True with this probability.
+    /// Returns `true` with the given probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         self.unit() < probability
     }
 
-    /// Normal with mean 0 and standard deviation 1 (Marsaglia's polar method).
+    /// Samples the standard normal distribution, using Marsaglia's polar method.
     pub fn normal(&mut self) -> f64 {
         if let Some(value) = self.spare.take() {
             return value;
@@ -49,7 +49,7 @@ impl Noise {
         }
     }
 
-    /// A Poisson count of this mean: by inversion, or by the normal distribution where it is as good.
+    /// Samples a Poisson distribution by inversion, or by normal approximation for large means.
     pub fn poisson(&mut self, mean: f64) -> f64 {
         if mean > NORMAL_ABOVE {
             return libm::round(mean + self.normal() * libm::sqrt(mean)).max(0.0);

@@ -1,4 +1,4 @@
-//! The original files of one record, and what they say about each of its containers.
+//! Decodes the original files of a scan record and computes evidence for each of its containers.
 
 mod budget;
 mod recipe;
@@ -25,32 +25,33 @@ use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, i
 pub use crate::subject::{Measured, Subject};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
-/// A container of at least this length does not share a trailer, in millimetres.
+/// A container of at least this length cannot share a trailer.
 const LONG_MM: f64 = 9_000.0;
 
-/// Computed one at a time, because the readings of an image are large.
+/// Per-file results, computed lazily because an image's readings are large.
 type Results<'a> = Box<dyn Iterator<Item = (Measured, Option<Derivation>)> + 'a>;
 
-/// The decoded images and portal records of one record.
+/// The decoded images, portal passes and other device files of one scan record.
 #[derive(Debug)]
 pub struct Originals {
     setup: Setup,
     images: Vec<Image>,
     passes: Vec<Recording>,
     device_files: Vec<DeviceFile>,
-    /// About the files that could not be used, or only in part.
+    /// Findings about files that were partly or wholly unusable.
     pub findings: Vec<Finding>,
 }
 
 #[derive(Debug)]
 struct Image {
-    /// The positions in the record of its file, and of a separate low-energy file.
+    /// Indices in the record of the image file and, if present, its separate low-energy file.
     files: Vec<usize>,
     scan: Scan,
     low: Option<Scan>,
-    /// Why the low-energy page of its file was dropped.
+    /// The defect that caused the file's low-energy page to be dropped.
     low_defect: Option<Defect>,
-    /// Its pixel size if no size type is declared. Finding it takes longer than judging the image.
+    /// The pixel size to use if no size type is declared. Cached because estimating it is slower than analysing the
+    /// image.
     pitch: Pitch,
     outlines: OutlineCache,
 }
@@ -61,7 +62,7 @@ impl Image {
     }
 }
 
-/// Whether a part of a file of this kind is missing, as while it is being written.
+/// Returns whether the file looks truncated, for example because it is still being written.
 pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
     match kind {
         FileKind::Image | FileKind::LowEnergyImage => is_partial(bytes),
@@ -71,13 +72,14 @@ pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
     }
 }
 
-/// Compresses an image file to at most `bytes_max`, without changing the pixels that are analysed. Returns a suffix for its name and
-/// its new content; `None` if it cannot be made to fit.
+/// Compresses an image file to at most `bytes_max` without changing the analysed pixels. Returns a file name suffix and
+/// the new content, or `None` if the file cannot be made to fit.
 pub fn shrink_image(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<u8>)> {
     crate::scan_file::shrink(file, bytes_max)
 }
 
-/// When the pass in a portal's record began, in milliseconds since 1970; none unless it says so with a time zone.
+/// Returns the start of the pass in a portal's N42 file, in milliseconds since 1970. Returns `None` if the file has no
+/// start time with a time zone.
 pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
     let samples = n42::read(bytes).ok()?.samples.into_iter();
     let of_pass = samples.filter(|one| matches!(one.class, SampleClass::Foreground | SampleClass::Unspecified));
@@ -85,9 +87,10 @@ pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
 }
 
 impl Originals {
-    /// Decodes the files that the interpreters read, each given with its position in the record.
+    /// Decodes the files that the interpreters use. Each file is given as `(index in the record, kind, content)`.
     ///
-    /// If any image is defective or unreadable, the X-ray evidence is shielded: it can raise a suspicion, but cannot count as clean.
+    /// If any image is defective or unreadable, the X-ray evidence is marked as shielded: it can raise suspicion, but
+    /// cannot count as a clean scan.
     pub fn read(files: &[(usize, FileKind, &[u8])], setup: Setup) -> Self {
         let mut read = Self {
             setup,
@@ -191,7 +194,7 @@ impl Originals {
             return Err(defect.to_string());
         }
         match self.images.first_mut() {
-            // The ratio to repaired pixels would show false materials.
+            // Skip pairing, because the dual-energy ratio of repaired pixels would indicate the wrong materials.
             Some(image) if image.defect().is_some() => {}
             Some(Image {
                 scan,
@@ -217,7 +220,7 @@ impl Originals {
         }
     }
 
-    /// That of the first image, or else of the first portal record.
+    /// Returns the fingerprint of the first image or, if there is no image, of the first portal pass.
     pub fn fingerprint(&self) -> Option<Fingerprint> {
         match self.images.first() {
             Some(image) => Some(fingerprint::of(&image.scan)),
@@ -225,7 +228,7 @@ impl Originals {
         }
     }
 
-    /// The whole of the first image, at its highest energy.
+    /// Returns the entire first image as strips, at its highest energy.
     pub fn first_image(&self) -> Option<Vec<ImageStrip>> {
         let image = self.images.first()?;
         image
@@ -234,42 +237,44 @@ impl Originals {
             .ok()
     }
 
-    /// How many containers the first image shows, up to two.
+    /// Returns the number of containers visible in the first image, up to two.
     pub fn containers_shown(&self) -> usize {
         self.images
             .first()
             .map_or(0, |image| image.scan.containers(&image.outlines))
     }
 
-    /// Sets the order to unknown, as when the record names fewer containers than the image shows.
+    /// Marks the container order as unknown, for example when the record lists fewer containers than the image shows.
     pub fn forget_order(&mut self) {
         self.setup.order = Order::Unknown;
     }
 
-    /// How the images are read.
+    /// Returns the scanner settings used to decode the images.
     pub fn setup(&self) -> Setup {
         self.setup
     }
 
-    /// One result for each sensor. Of several files the most suspicious counts, so that a clean one cannot outweigh it.
+    /// Returns one result per sensor. If a sensor has several files, the most suspicious result is used, so that a
+    /// clean file cannot mask it.
     pub fn measure(&self, subject: &Subject<'_>) -> Vec<Measured> {
         let results = self.measure_with_derivations(subject);
         results.into_iter().map(|(measured, _)| measured).collect()
     }
 
-    /// Like [`Self::measure`]. For an intact image, also returns how to compute its readings again, so that they need not be stored.
+    /// Like [`Self::measure`], but also returns a derivation for an intact image, so that its readings can be
+    /// recomputed instead of stored.
     pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
         let severity = |(one, _): &(Measured, _)| subject.severity(&one.evidence);
         let by_sensor = self.measure_each_file(subject).into_iter();
         by_sensor.filter_map(|results| results.max_by_key(severity)).collect()
     }
 
-    /// The result of every file, by sensor: X-ray, portal, weighbridge and camera.
+    /// Returns the result of every file, grouped by sensor: X-ray, portal, weighbridge and camera.
     pub fn measure_each_file<'a>(&'a self, subject: &'a Subject<'a>) -> [Results<'a>; 4] {
         let images = self.images.iter().filter_map(move |image| {
             let (measured, recipe) = self.measure_image(image, subject)?;
             let files = image.files.clone();
-            // Repairs may change between releases, so their result has to be stored.
+            // The repair algorithm may change between releases, so the readings of a repaired image must be stored.
             Some((
                 measured,
                 image.defect().is_none().then_some(Derivation { files, recipe }),
@@ -295,8 +300,8 @@ impl Originals {
         ]
     }
 
-    /// Compares a weighing that is too heavy for its container with both containers of the trailer. None unless their declared total
-    /// fits, so a ticket that really is of one container keeps its excess.
+    /// Re-evaluates an overweight result on the assumption that both containers on the trailer were weighed together.
+    /// Returns `None` unless their declared total matches, so a real single-container excess is still reported.
     pub fn explain_excess<'a>(
         &self,
         alone: &Measured,
@@ -334,7 +339,7 @@ impl Originals {
             |readings: &[ReadingContent], declared| subject.evidence(Modality::Radiography, readings, declared);
         let mut recipe = ImageRecipe::whole(image, self.setup);
 
-        // The post in the middle of a long container can look like the joint of two.
+        // The post in the middle of a long container can look like the gap between two short containers.
         let is_long = SizeType(size_type).length_mm().is_some_and(|mm| mm >= LONG_MM);
         let is_alone = subject.containers == 1 || (subject.containers == 2 && is_long);
         if is_alone && !size_type.is_empty() {
@@ -370,7 +375,8 @@ impl Originals {
             let evidence = shared(judged(&readings, subject.declared)?, why);
             return Some((Measured { evidence, readings }, recipe));
         }
-        // Each part has to fit one of the two manifests. In the order that fits better, the worse part counts for both containers.
+        // The order is unknown, so try both assignments of image parts to manifests and take the less suspicious
+        // assignment. Its more suspicious part applies to both containers.
         let parts = parts.map(|columns| recipe.readings(trailer::only(whole.clone(), &columns)));
         let severity = |evidence: &Evidence| subject.severity(evidence);
         let worse = |own: usize| {
@@ -386,7 +392,8 @@ impl Originals {
     }
 }
 
-/// Decodes an image file. If the scanner has a low beam and the file has two pages, also returns the low-energy page.
+/// Decodes an image file. If the scanner has a low-energy beam and the file has two pages, also returns the low-energy
+/// page.
 fn read_energies(
     bytes: &[u8],
     low_endpoint_kev: Option<u32>,
@@ -396,7 +403,7 @@ fn read_energies(
         return Ok((read(bytes)?, None));
     };
     let (mut high, mut low) = (read(&first)?, read(&second)?);
-    // Steel and cargo let less of the low beam through.
+    // The darker page is the low-energy page, because steel and cargo attenuate that beam more.
     let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
     if light(&high) < light(&low) {
         std::mem::swap(&mut high, &mut low);
@@ -421,7 +428,8 @@ impl Subject<'_> {
         sensor_evidence(modality, numbered(readings), declared, self.images, self.at)
     }
 
-    /// Orders evidence by its verdict, then by how little it saw, then by its highest weight.
+    /// Returns a sort key that orders evidence by tier, then by ability (clear, degraded, shielded), then by highest
+    /// weight.
     fn severity(&self, evidence: &Evidence) -> (Tier, Option<(Ability, Option<i32>)>) {
         let unrequired = Policy {
             required: Vec::new(),

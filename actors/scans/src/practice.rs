@@ -1,4 +1,5 @@
-//! Exercises for image analysts: a cleared scan with or without a projected object, and how an answer is judged.
+//! Generates and grades exercises for image analysts. An exercise is a cleared scan, with or without a projected
+//! object.
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::evidence::Modality;
@@ -10,33 +11,36 @@ use crate::projection::{Canvas, Imprint, Shape, read};
 
 /// The share of exercises that have an object.
 const WITH_OBJECT: f64 = 0.75;
-/// Places that are tried for a visible object.
+/// The number of positions to try when looking for one where the object is visible.
 const TRIES: usize = 6;
-/// An object is visible if its pixels look thicker by this on average, g/cm². That is about a quarter less signal.
+/// The mean increase in apparent areal mass at which an object counts as visible, in g/cm². This reduces the signal by
+/// about a quarter.
 const VISIBLE: f32 = 8.0;
-/// The whole width or height of an image, in the units of a mark.
+/// The full width or height of an image in `ImageMark` coordinates.
 const WHOLE: u64 = 10_000;
-/// A mark may have this multiple of the object's area, or else this fraction of the image.
+/// `(multiple of the object's area, divisor of the image's area)`. A mark may cover the larger of the two areas.
 const LOOSE: (u64, u64) = (6, 50);
 
-/// The image that an analyst is shown.
+/// A practice image and its solution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Exercise {
     /// The whole scan.
     pub strips: Vec<ImageStrip>,
-    /// What was projected, and where.
+    /// The shape and location of the projected object, if any.
     pub object: Option<(Shape, ImageMark)>,
 }
 
 impl Exercise {
-    /// The same scan and seed give the same exercise. None if the scan shows no container, or is too dark to show an object.
+    /// Builds an exercise deterministically from a scan and a seed. Returns `None` if the scan shows no container or is
+    /// too dark for an object to be visible.
     pub fn new(strips: Vec<ImageStrip>, manifest: &Manifest, seed: u64) -> Option<Self> {
         let width = strips.iter().map(|strip| strip.first_column + strip.width).max()?;
         let height = strips.first()?.height;
         let canvas = Canvas::of(&strips, &read(&strips), manifest)?;
         let noise = &mut Noise::new(seed, 0);
         let shape = Shape::TESTING[(noise.unit() * Shape::TESTING.len() as f64) as usize];
-        // Also for an exercise without an object, or a dark load would give the answer away.
+        // Require a visible placement even if the exercise will have no object. Otherwise a dark load would reveal the
+        // answer.
         let (projected, imprint) = (0..TRIES).find_map(|_| {
             let (mut copy, place) = (strips.clone(), canvas.place_in_load(noise));
             let imprint = canvas.add(&mut copy, shape, place, noise).filter(is_visible)?;
@@ -59,7 +63,8 @@ impl Exercise {
         })
     }
 
-    /// Whether a mark is on the object: a third of the smaller of the two lies in the other, and the mark is not much larger.
+    /// Returns whether `mark` hits the object: the overlap must exceed a third of the smaller rectangle, and the mark
+    /// must not be much larger than the object.
     pub fn is_hit_by(&self, mark: &ImageMark) -> bool {
         let area =
             |of: &ImageMark| u64::from(of.right.saturating_sub(of.left)) * u64::from(of.bottom.saturating_sub(of.top));

@@ -1,7 +1,8 @@
-//! Threat image projection: a synthetic object is put into a real scan by multiplying transmissions (Rogers et al., ICCST 2016).
+//! Threat image projection: inserts a synthetic object into a real scan by multiplying transmissions (Rogers et al.,
+//! ICCST 2016).
 //!
-//! A projected pixel gets the noise and the grey levels that the scan itself has at that brightness (`grain`), and all other
-//! pixels stay as they are. So nothing but the object tells a projected scan from an honest one.
+//! Each modified pixel gets the noise and quantisation that the scan has at that brightness (see `grain`), and all
+//! other pixels are unchanged. The object is therefore the only difference between a projected scan and a real one.
 
 mod grain;
 mod shapes;
@@ -15,28 +16,28 @@ use self::shapes::Object;
 pub use self::shapes::Shape;
 use crate::noise::Noise;
 
-/// Mass attenuation at 6 MV, cm²/g, and the power of the beam energy with which it falls.
+/// `(mass attenuation coefficient at 6 MV in cm²/g, exponent of its dependence on beam energy)`.
 const ATTENUATION: (f64, f64) = (0.035, -0.4);
-/// The middle of an object keeps this distance from the ends of the container, and from its roof and floor, metres.
+/// The minimum distance of an object's centre from the container's `(ends, roof and floor)`, in metres.
 const MARGIN_M: (f64, f64) = (0.5, 0.25);
-/// Goods let through less than this.
+/// A region with a lower transmission is considered to contain goods.
 const GOODS_TRANSMISSION: f64 = 0.6;
-/// Places that are tried to find goods; after that the object stands on the floor.
+/// The number of random positions to check for goods before placing the object on the floor.
 const TRIES: usize = 40;
-/// A pixel belongs to the object from this share of its greatest areal mass on.
+/// A pixel is part of the object if it has at least this fraction of the object's peak areal mass.
 const OBJECT_SHARE: f32 = 0.2;
 
-/// A scan with an object in it.
+/// A scan with a projected object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Projected {
     /// The whole scan.
     pub strips: Vec<ImageStrip>,
-    /// Where the object is.
+    /// The object's bounding box.
     pub bounds: Bounds,
 }
 
-/// Projects an object of this shape into the load, or onto the floor of a container without one. The place is random: in a
-/// load that the beam does not penetrate, the object may be invisible. None if the scan shows no container.
+/// Projects an object into the load, or onto the floor of an empty container. The position is random, so the object may
+/// be invisible in a load that the beam does not penetrate. Returns `None` if the scan shows no container.
 pub fn project(strips: &[ImageStrip], manifest: &Manifest, shape: Shape, seed: u64) -> Option<Projected> {
     let canvas = Canvas::of(strips, &read(strips), manifest)?;
     let mut noise = Noise::new(seed, shape as u64);
@@ -49,7 +50,7 @@ pub fn project(strips: &[ImageStrip], manifest: &Manifest, shape: Shape, seed: u
     })
 }
 
-/// An interpreter that has seen the whole scan.
+/// Feeds all strips to a new interpreter and returns it.
 pub fn read(strips: &[ImageStrip]) -> RadiographyInterpreter {
     let mut interpreter = RadiographyInterpreter::new();
     for strip in strips {
@@ -59,27 +60,28 @@ pub fn read(strips: &[ImageStrip]) -> RadiographyInterpreter {
     interpreter
 }
 
-/// An honest scan that objects can be projected into.
+/// A scan of a compliant container, prepared for projecting objects into it.
 pub struct Canvas<'a> {
     strips: &'a [ImageStrip],
-    /// Width and height of a pixel, metres.
+    /// The width and height of a pixel, in metres.
     pitch: (f64, f64),
-    /// Left, top, right and bottom of where the middle of an object may be, pixels.
+    /// The regions where an object's centre may be placed, as `[left, top, right, bottom]` in pixels.
     spaces: Vec<[f64; 4]>,
-    /// By energy.
+    /// One noise model per beam energy.
     grains: Vec<Grain>,
 }
 
-/// What an object did to a scan.
+/// The effect of a projected object on a scan.
 pub struct Imprint {
-    /// Where it is.
+    /// The object's bounding box.
     pub bounds: Bounds,
-    /// The pixels of the object, and by how many g/cm² each looks thicker after rounding.
+    /// The object's pixels, each with its increase in apparent areal mass after quantisation, in g/cm².
     pub pixels: Vec<((u32, u32), f32)>,
 }
 
 impl<'a> Canvas<'a> {
-    /// None if neither the image nor the scanner says where the container is, or if the strips do not form one image.
+    /// Prepares a scan for projection. Returns `None` if the container's position is neither detected in the image nor
+    /// reported by the scanner, or if the strips do not form a single image.
     pub fn of(strips: &'a [ImageStrip], seen: &RadiographyInterpreter, manifest: &Manifest) -> Option<Self> {
         let first = strips.first().filter(|_| seen.took_all_strips())?;
         let pitch = (f64::from(first.column_um) / 1e6, f64::from(first.row_um) / 1e6);
@@ -108,7 +110,7 @@ impl<'a> Canvas<'a> {
         })
     }
 
-    /// Length of the cargo space, metres.
+    /// Returns the length of the cargo space, in metres.
     pub fn length_m(&self) -> f64 {
         let lengths = self.spaces.iter().map(|space| (space[2] - space[0]) * self.pitch.0);
         lengths.sum()
@@ -118,7 +120,7 @@ impl<'a> Canvas<'a> {
         self.spaces[(noise.unit() * self.spaces.len() as f64) as usize]
     }
 
-    /// Any place in the cargo space, pixels.
+    /// Returns a random position in the cargo space, in pixels.
     pub fn place(&self, noise: &mut Noise) -> (f64, f64) {
         let [left, top, right, bottom] = self.space(noise);
         (
@@ -127,7 +129,7 @@ impl<'a> Canvas<'a> {
         )
     }
 
-    /// A place among the goods, or on the floor if there are hardly any.
+    /// Returns a random position within the goods, or on the floor if the container is nearly empty.
     pub fn place_in_load(&self, noise: &mut Noise) -> (f64, f64) {
         let in_goods = |(column, row): &(f64, f64)| {
             let around = [(-0.09, -0.09), (0.09, -0.09), (-0.09, 0.09), (0.09, 0.09)];
@@ -153,7 +155,8 @@ impl<'a> Canvas<'a> {
         (f64::from(pixel) - dark) / (air - dark).max(1.0)
     }
 
-    /// Puts an object into a copy of the scan, with its middle at a place. None if no pixel shows it.
+    /// Projects an object centred at the given pixel into `strips`, which must be a copy of the scan. Returns `None` if
+    /// the object covers no pixel.
     pub fn add(
         &self,
         strips: &mut [ImageStrip],
@@ -173,7 +176,7 @@ impl<'a> Canvas<'a> {
                     let (x, y) = (f64::from(column) + offset - middle, f64::from(row) + offset - level);
                     object.areal(x * self.pitch.0, y * self.pitch.1)
                 };
-                // Two samples a pixel apart stand for the blur of the focal spot and the detector.
+                // Averaging neighbouring samples approximates the blur of the focal spot and the detector.
                 let areal = 0.25 * at(-0.25) + 0.5 * at(0.5) + 0.25 * at(1.25);
                 if areal <= 0.0 {
                     continue;
@@ -201,7 +204,8 @@ impl<'a> Canvas<'a> {
         })
     }
 
-    /// A copy of the scan in which everything is thicker by a factor of at least 1: another honest load of the same kind.
+    /// Returns a copy of the scan with every thickness multiplied by `factor`, which must be at least 1. This simulates
+    /// another compliant load of the same kind.
     pub fn thickened(&self, factor: f64, noise: &mut Noise) -> Vec<ImageStrip> {
         const STEPS: usize = 4_096;
         let table: Vec<f64> = (0..=STEPS)
@@ -221,7 +225,7 @@ impl<'a> Canvas<'a> {
     }
 }
 
-/// What a row reads without the beam, and in open beam.
+/// Returns a row's `(dark, air)` reference levels: the pixel values with the beam off and with an unobstructed beam.
 fn references(energy: &EnergyImage, row: usize) -> (f64, f64) {
     let stated = energy.references.as_ref();
     let stated = stated.and_then(|references| Some((*references.dark.get(row)?, *references.air.get(row)?)));

@@ -1,4 +1,4 @@
-//! An N42 file as the readings that a portal would send: the samples of a pass, and a background.
+//! Converts an N42 file to the readings that a live portal would send: the samples of a pass, and a background.
 
 use std::collections::BTreeSet;
 
@@ -10,38 +10,38 @@ use portcullis_domain::reading::{
 };
 use thiserror::Error;
 
-/// The longest detector name that a reading may carry, in bytes.
+/// The maximum length of a detector name in a reading.
 const NAME_MAX: usize = 64;
-/// The most calibration coefficients that a reading may carry.
+/// The maximum number of calibration coefficients in a reading.
 const COEFFICIENTS_MAX: usize = 16;
 
-/// Why a file cannot serve as a pass or as a background.
+/// An error reading a file as a pass or a background.
 #[derive(Debug, Error)]
 pub enum RecordingError {
-    /// It is no N42 record.
+    /// The file is not a valid N42 record.
     #[error(transparent)]
     Unreadable(#[from] n42::N42Error),
-    /// It has no pass.
+    /// The file contains no pass.
     #[error("the record has no measurement of a vehicle, only backgrounds or calibrations; use it as the background")]
     NoPass,
-    /// It has the passes of several vehicles.
+    /// The file contains the passes of several vehicles.
     #[error("the record has {0} passes, by its start times and occupancy flags; export only that of this container")]
     SeveralPasses(usize),
-    /// It has no background.
+    /// The file contains no usable background.
     #[error("the record has no counts that can serve as a background")]
     NoBackground,
-    /// Pass and background do not belong together.
+    /// The pass and the background come from different instruments.
     #[error(
         "the pass has {pass} gamma detectors and the background has {background}, with different names; use a \
          background from the same instrument"
     )]
     OtherInstrument {
-        /// Gamma detectors of the pass.
+        /// The number of gamma detectors in the pass.
         pass: usize,
-        /// Those of the background.
+        /// The number of gamma detectors in the background.
         background: usize,
     },
-    /// It has more detectors than a reading can carry.
+    /// A sample has more detectors than a reading allows.
     #[error("a sample has {0} detectors and the limit is {DETECTORS_MAX}; split the record by detectors")]
     Detectors(usize),
 }
@@ -49,15 +49,15 @@ pub enum RecordingError {
 /// A recorded pass.
 #[derive(Debug, Clone)]
 pub struct Recording {
-    /// The files that it was read from, with their findings.
+    /// The source files, with their findings.
     pub documents: Vec<SourceDocument>,
-    /// In the order of the record.
+    /// The samples of the pass, in file order.
     pub samples: Vec<RadiationSample>,
-    /// The empty lane, as one long sample.
+    /// The background measured in the empty lane, summed into one sample.
     pub background: Option<RadiationSample>,
 }
 
-/// A background that was recorded in a file of its own.
+/// A background recorded in a separate file.
 #[derive(Debug, Clone)]
 pub struct Background {
     document: SourceDocument,
@@ -65,10 +65,10 @@ pub struct Background {
 }
 
 impl Recording {
-    /// Reads a pass, with the background that its file has, if any.
+    /// Reads a pass and, if the file includes one, its background.
     ///
     /// # Errors
-    /// When the bytes are no N42 record of a single pass that a portal could send.
+    /// Fails unless `bytes` is an N42 record with exactly one pass that is within the limits of a reading.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
         let (document, record) = document(bytes)?;
         if let passes @ 2.. = record.passes() {
@@ -88,10 +88,11 @@ impl Recording {
         }
     }
 
-    /// The same pass against this background, instead of its own.
+    /// Replaces the recording's background.
     ///
     /// # Errors
-    /// When the background is of another instrument: its gamma detectors differ in name and number.
+    /// Fails if the background comes from another instrument, meaning that its gamma detectors differ in both name and
+    /// number.
     pub fn against(mut self, background: Background) -> Result<Self, RecordingError> {
         let names = |samples: &[RadiationSample]| -> BTreeSet<String> {
             let detectors = samples.iter().flat_map(|sample| &sample.detectors);
@@ -112,7 +113,7 @@ impl Recording {
         Ok(self)
     }
 
-    /// The readings that precede the pass.
+    /// Returns the readings that precede the pass.
     pub fn prelude(&self) -> Vec<ReadingContent> {
         let documents = self.documents.iter().cloned().map(ReadingContent::SourceDocument);
         documents
@@ -120,7 +121,7 @@ impl Recording {
             .collect()
     }
 
-    /// All its readings, in the order in which a portal sends them.
+    /// Returns all readings, in the order in which a portal sends them.
     pub fn into_readings(self) -> Vec<ReadingContent> {
         let mut readings = self.prelude();
         readings.extend(self.samples.into_iter().map(ReadingContent::Radiation));
@@ -132,7 +133,7 @@ impl Background {
     /// Reads the background samples of a record, or all its samples if it marks none as background.
     ///
     /// # Errors
-    /// When the bytes are no N42 record with counts.
+    /// Fails unless `bytes` is an N42 record with counts.
     pub fn read(bytes: &[u8]) -> Result<Self, RecordingError> {
         let (document, record) = document(bytes)?;
         let marked = summed(samples_of(&record, SampleClass::Background));
@@ -177,7 +178,7 @@ fn samples(record: &RadiationRecord, wanted: impl Fn(SampleClass) -> bool) -> Ve
         .collect()
 }
 
-/// Cuts what a reading cannot carry: over-long names, and calibrations that nobody could use.
+/// Enforces the limits of a reading by truncating a long name and dropping an unusable calibration.
 fn fit(detector: &mut DetectorCounts) {
     let end = (0..=NAME_MAX.min(detector.name.len()))
         .rev()
@@ -195,7 +196,7 @@ fn fit(detector: &mut DetectorCounts) {
     }
 }
 
-/// All samples as one long one: times, counts and spectra of each detector together.
+/// Merges samples into one by summing each detector's times, counts and spectra.
 fn summed(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
     let mut sum = RadiationSample::default();
     for sample in samples {
@@ -211,7 +212,7 @@ fn summed(samples: Vec<RadiationSample>) -> Option<RadiationSample> {
     (!sum.detectors.is_empty()).then_some(sum)
 }
 
-/// Whether two counts are of the same detector, with the same channels.
+/// Returns whether both counts come from the same detector and have the same channels.
 fn adds_up(known: &DetectorCounts, one: &DetectorCounts) -> bool {
     let channels = |spectrum: &Spectrum| (spectrum.calibration_kev.clone(), spectrum.counts.len());
     (&known.name, known.kind) == (&one.name, one.kind)
@@ -332,7 +333,8 @@ mod tests {
         assert_eq!(summed(Vec::new()), None);
     }
 
-    /// A record of so many seconds: a quiet place, with so many counts a second of Cs-137 and of neutrons on top.
+    /// Builds an N42 measurement lasting `seconds`: natural background plus `caesium` (Cs-137) and `neutrons` counts
+    /// per second.
     fn measurement(class: &str, seconds: u32, caesium: f64, neutrons: u32) -> String {
         let channel = |at: u32| {
             let kev = 24.0 * f64::from(at);

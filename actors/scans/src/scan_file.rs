@@ -1,7 +1,8 @@
-//! X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter.
+//! Decodes X-ray images in TIFF, PNG, JPEG and PGM files into strips for the interpreter.
 //!
-//! Grey is taken as proportional to transmission. A file states neither the open-beam level nor the pixel size: the first is
-//! measured in the air around the vehicle, the second follows from the located container and its nominal size.
+//! Grey values are assumed to be proportional to transmission. The files include neither the open-beam level nor the
+//! pixel size. The open-beam level is measured in the air around the vehicle, and the pixel size is derived from the
+//! container's outline and its nominal size.
 
 mod decode;
 mod gaps;
@@ -32,42 +33,42 @@ pub(crate) use self::pages::two_pages;
 pub(crate) use self::quality::Defect;
 pub(crate) use self::shrink::shrink;
 
-/// The largest file, after decompression, and the most memory for its pixels.
+/// The limit on both the decompressed file size and the pixel buffer, in bytes.
 pub const BYTES_MAX: u64 = 256 << 20;
-/// The most pixels of a file.
+/// The maximum number of pixels in a file.
 pub const PIXELS_MAX: u64 = 64_000_000;
-/// The fewest and the most pixels along a side.
+/// The allowed width and height, in pixels.
 const SIDE: std::ops::RangeInclusive<u32> = 32..=65_535;
-/// Larger images are binned, so that they fit into [`STRIPS`] strips.
+/// Larger images are binned so that they fit into [`TARGET_STRIP_COUNT`] strips.
 const PIXELS_KEPT: u64 = 12_000_000;
 const STRIPS: u32 = 30;
-/// With two energies, more pixels do not fit into one piece of the store of readings.
+/// A dual-energy image with more pixels would not fit into one blob of the reading store.
 const TWO_ENERGIES_PIXELS_MAX: usize = 8_000_000;
-/// The usual beam of a cargo scanner, keV.
+/// The typical beam energy of a cargo scanner.
 const ENDPOINT_KEV: u32 = 6_000;
 
 /// At least this share of an image is air.
 const AIR_SHARE_MIN: f64 = 0.005;
-/// Air is no darker than this share of the brightest air; the walls of an empty container are.
+/// Pixels count as air down to this fraction of the brightest air. The walls of an empty container are darker.
 const AIR_SPREAD: f64 = 0.93;
 
-/// Why a file gives no strips.
+/// An error converting an image file to strips.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ScanError {
-    /// The file is of another type.
+    /// The file is not in a supported image format.
     #[error("the file is {}; provide a TIFF, PNG, JPEG or PGM image", .0.unwrap_or("of an unknown type"))]
     OtherType(Option<&'static str>),
     /// The file cannot be decoded.
     #[error("the image cannot be decoded ({0}); export it again as 8-bit or 16-bit greyscale")]
     Damaged(String),
-    /// The file is past a limit.
+    /// The file exceeds the size or pixel limit.
     #[error("the image is larger than {PIXELS_MAX} pixels or {BYTES_MAX} bytes; export it at a lower resolution")]
     TooLarge,
-    /// A side is too short or too long for a scan.
+    /// The width or height is out of range.
     #[error("the image has {0} x {1} pixels; export the scan with {SIDE:?} pixels along each side")]
     Size(u32, u32),
-    /// The file has further pages or frames, or another image is appended to it.
+    /// The file has multiple pages or frames, or another image is appended to it.
     #[error("the file has more than one page, frame or image; export each scan as a file of its own")]
     SeveralImages,
     /// The image is in false colour.
@@ -75,12 +76,12 @@ pub enum ScanError {
         "the image is in false colour, which does not show transmission, or has a coloured bar; export the scan alone, as greyscale"
     )]
     FalseColour,
-    /// Air is dark.
+    /// The air is dark, so the image is inverted or blank.
     #[error(
         "the image is inverted or blank: the air above the vehicle is dark; export it with air as white, and without caption bars"
     )]
     Inverted,
-    /// The pixel size cannot be derived.
+    /// No container was found, so the pixel size cannot be derived.
     #[error(
         "no container was found in the image, so its pixel size is unknown; provide a side view without caption \
          bars or borders, or specify the pixel size"
@@ -92,28 +93,28 @@ pub enum ScanError {
          specify the pixel size"
     )]
     Cropped,
-    /// The stated geometry cannot be used.
+    /// The specified geometry is invalid.
     #[error("{field} is invalid: {why}")]
     Geometry {
         /// The field of [`Geometry`].
         field: &'static str,
-        /// What is wrong, and what would be right.
+        /// Describes the problem and the valid values.
         why: String,
     },
 }
 
-/// What is known about a scan besides its pixels. Whatever is missing is derived from the image.
+/// Optional metadata about a scan. Missing values are derived from the image.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Geometry {
     /// ISO 6346 size and type code, such as `45G1`.
     pub size_type: Option<String>,
-    /// Distance of two columns of the file, micrometres.
+    /// The column spacing in the file, in micrometres.
     pub column_um: Option<u32>,
-    /// Distance of two rows of the file, micrometres.
+    /// The row spacing in the file, in micrometres.
     pub row_um: Option<u32>,
-    /// Rows of the file from the roof to the floor.
+    /// The rows of the file from the container's roof to its floor.
     pub container_rows: Option<RowRange>,
-    /// Highest energy of the beam, keV; 6,000 if not stated.
+    /// The maximum beam energy, in keV. Defaults to 6,000.
     pub endpoint_kev: Option<u32>,
 }
 
@@ -123,7 +124,7 @@ impl Geometry {
     }
 }
 
-/// Distances of two columns and of two rows, micrometres.
+/// The column and row spacing, in micrometres.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pitch {
     pub(crate) column_um: u32,
@@ -133,21 +134,21 @@ pub(crate) struct Pitch {
 /// A transmission image that was read from a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scan {
-    /// Columns.
+    /// The number of columns.
     pub width: u32,
-    /// Rows.
+    /// The number of rows.
     pub height: u32,
-    /// Row after row; 0 is dark and [`TRANSMISSION_FULL`] is open beam.
+    /// The pixels in row-major order. 0 is dark and [`TRANSMISSION_FULL`] is open beam.
     pub pixels: Vec<u16>,
-    /// Pixels of the file along each side of a pixel here: 1 unless the image is too large for strips.
+    /// The binning factor along each axis. It is 1 unless the file is too large for strips.
     binning: u32,
-    /// Rows here that were cut off above the first.
+    /// The number of rows cropped from the top, after binning.
     rows_cut: u32,
-    /// The same for columns at the left.
+    /// The number of columns cropped from the left, after binning.
     columns_cut: u32,
-    /// The file, if something in it was not read as transmission.
+    /// The source file's digest and findings. Set only if part of the file was not read as transmission.
     pub(crate) document: Option<SourceDocument>,
-    /// Why the image cannot count as clean. `document` has it as a finding.
+    /// The defect that prevents the image from counting as clean. It is also a finding in `document`.
     pub(crate) defect: Option<Defect>,
 }
 
@@ -157,7 +158,8 @@ impl Scan {
     /// An image with gaps or an implausible grey range is read, but its [prelude](Self::prelude) makes the evidence inconclusive.
     ///
     /// # Errors
-    /// When the file is of another type, damaged or too large, has several images, or its grey values are not transmission.
+    /// Fails if the file has an unsupported format, is damaged or too large, has several images, or has grey values
+    /// that do not represent transmission.
     pub fn read(bytes: &[u8]) -> Result<Self, ScanError> {
         let scan = Self::read_with(bytes, false)?;
         match scan.defect {
@@ -197,7 +199,8 @@ impl Scan {
         let gaps = scan.missing_rows(open, is_damaged);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
         if top_fifth.iter().filter(|pixel| **pixel <= open / 4).count() * 4 > top_fifth.len() * 3 {
-            // The air of an inverted image may be blank too, but its vehicle reaches the lower half.
+            // The air in an inverted image can also look like missing rows, but there the vehicle extends into the
+            // lower half.
             let is_unwritten = |gap: &Range<usize>| gap.end == scan.height as usize && gap.start < gap.end / 5;
             return Err(match scan.defect {
                 Some(Defect::Damaged(error)) => error,
@@ -212,7 +215,8 @@ impl Scan {
                 scan.fill_rows(gap, is_damaged);
             }
         }
-        // Only now: the air around an inverted vehicle looks like a border.
+        // Crop these edges only after the inversion check, because the air around an inverted vehicle looks like a
+        // border.
         for edge in [Edge::Bottom, Edge::Left, Edge::Right] {
             scan.cut_bar(edge, &mut findings);
         }
@@ -255,7 +259,7 @@ impl Scan {
         })
     }
 
-    /// Converts a row or column to the file's coordinates, given how many were cut off before it.
+    /// Converts a row or column index to file coordinates, given the number cropped before it.
     fn in_file(&self, index: usize, cut: u32) -> usize {
         (index + cut as usize) * self.binning as usize
     }
@@ -270,21 +274,22 @@ impl Scan {
         document.findings.push(finding);
     }
 
-    /// The reading that precedes the strips, if parts of the file were cut off, interpolated or not read. It names them.
+    /// Returns a reading that lists the parts of the file that were cropped, interpolated or ignored, if there are any.
+    /// It precedes the strips.
     pub fn prelude(&self) -> Vec<ReadingContent> {
         Vec::from_iter(self.document.clone().map(ReadingContent::SourceDocument))
     }
 
-    /// The image as a scanner would send it.
+    /// Splits the image into strips, as a live scanner would send them.
     ///
     /// # Errors
-    /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
+    /// Fails if the geometry is invalid, or if no pixel size is given and no container is found.
     pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
         self.strips_with(geometry, None, None, &OutlineCache::default())
     }
 
-    /// The same with an image of this size at a lower energy, in keV. That is left out if both would be too large to store.
-    /// `pitch` is that of [`Self::usable_pitch`], if the caller has it.
+    /// Like `strips`, but `low` can add a same-sized low-energy image with its energy in keV. That image is dropped if
+    /// the pair would be too large to store. `pitch` is an optional precomputed result of [`Self::usable_pitch`].
     pub(crate) fn strips_with(
         &self,
         geometry: &Geometry,
@@ -297,14 +302,15 @@ impl Scan {
         self.cut(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low)
     }
 
-    /// The pixel size of [`Self::strips`], or why that would fail.
+    /// Returns the pixel size that [`Self::strips`] would use, or the error that it would return.
     pub(crate) fn usable_pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<Pitch, ScanError> {
         self.check_size()?;
         let pitch = self.pitch(geometry, outlines)?;
         self.beam_and_rows(geometry).map(|_| pitch)
     }
 
-    /// Where a rectangle of the file (left, top, right, bottom) lies in strips of this column pitch; none if it is outside them.
+    /// Converts a rectangle `[left, top, right, bottom]` from file to strip coordinates, for a column spacing of
+    /// `column_um`. Returns `None` if the rectangle lies outside the strips.
     pub fn in_strips(&self, [left, top, right, bottom]: [u32; 4], column_um: u32) -> Option<[u32; 4]> {
         self.check_size().ok()?;
         let kept = self.columns_kept(column_um);
@@ -318,7 +324,8 @@ impl Scan {
         Some([left, top, right, bottom])
     }
 
-    /// The size and type code that the pixel size rests on, if neither was stated and a container is found.
+    /// Returns the size and type code assumed when deriving the pixel size. Returns `None` if the code or the pixel
+    /// size was given, or if no container is found.
     pub fn size_type_assumed(&self, geometry: &Geometry) -> Option<&'static str> {
         if geometry.stated_size_type().is_some() || (geometry.column_um.is_some() && geometry.row_um.is_some()) {
             return None;
@@ -327,7 +334,7 @@ impl Scan {
         self.likeliest_size_type(geometry)
     }
 
-    /// The public fields may have been changed since the file was read.
+    /// Revalidates the dimensions, because the public fields may have changed since the file was read.
     fn check_size(&self) -> Result<(), ScanError> {
         let sound = (1..=*SIDE.end()).contains(&self.width)
             && (1..=STRIP_ROWS_MAX).contains(&self.height)
@@ -388,7 +395,8 @@ impl Scan {
         Ok((0..length).step_by(columns as usize).map(strip).collect())
     }
 
-    /// So many columns from the `first` on, one after the other. It reads along the rows, as the pixels lie in memory.
+    /// Copies `columns` columns, starting at `first`, in column-major order. Iterates by row to read memory
+    /// sequentially.
     fn transposed(&self, first: usize, columns: usize) -> Vec<u16> {
         let height = self.height as usize;
         let mut pixels = vec![0; columns * height];
@@ -400,7 +408,7 @@ impl Scan {
         pixels
     }
 
-    /// The same with square groups of pixels averaged, as few as make it fit into strips.
+    /// Downsamples the image by averaging square blocks, using the smallest factor that makes it fit into strips.
     fn binned(self) -> Self {
         let fits = |side: &u32| {
             let (width, height) = (self.width / side, self.height / side);
@@ -434,7 +442,7 @@ impl Scan {
     }
 }
 
-/// Whether a part of an image file is missing, as while it is being written.
+/// Returns whether an image file looks incomplete, for example because it is still being written.
 pub(crate) fn is_partial(bytes: &[u8]) -> bool {
     let is_partial_page = |page: &[u8]| match Scan::read(page) {
         Ok(scan) => matches!(scan.defect, Some(Defect::MissingRows(_) | Defect::MissingTile(..))),
@@ -446,11 +454,11 @@ pub(crate) fn is_partial(bytes: &[u8]) -> bool {
     }
 }
 
-/// The grey value of air: the median of the brightest pixels. At least 1.
+/// Estimates the grey value of air as the median of the brightest pixels. Returns at least 1.
 fn open_beam(pixels: &[u16]) -> u16 {
     let mut counts = vec![0_usize; 1 << 16];
     pixels.iter().for_each(|pixel| counts[usize::from(*pixel)] += 1);
-    // The grey value with more than so many pixels at or above it.
+    // Finds the highest grey value with more than `count` pixels at or above it.
     let below_brightest = |count: usize| {
         let mut seen = 0;
         let level = counts.iter().rposition(|here| {

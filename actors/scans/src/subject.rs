@@ -7,18 +7,18 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::ReadingContent;
 
-/// One container of a record, and what its part is judged by.
+/// One container of a scan record, with the context needed to assess it.
 #[derive(Debug, Clone, Copy)]
 pub struct Subject<'a> {
-    /// Its number and manifest.
+    /// The container's number and manifest.
     pub declared: Declared<'a>,
-    /// The same for the other container on the trailer, if its goods are declared.
+    /// The number and manifest of the other container on the trailer, if its goods are declared.
     pub neighbour: Option<Declared<'a>>,
-    /// Its position in the record, from 0.
+    /// The container's 0-based position in the record.
     pub position: u8,
-    /// How many containers share the record.
+    /// The number of containers in the record.
     pub containers: u8,
-    /// Decides which of several parts or files is the most suspicious.
+    /// The policy used to pick the most suspicious of several image parts or files.
     pub policy: &'a Policy,
     /// The policy's image model.
     pub images: &'a ImageWeighing,
@@ -26,11 +26,11 @@ pub struct Subject<'a> {
     pub at: Timestamp,
 }
 
-/// What one sensor says about a container.
+/// The evidence and readings from one sensor for one container.
 #[derive(Debug)]
 pub struct Measured {
-    /// Its digest and reading range are still to be set.
+    /// The evidence. The caller must still set its digest and reading range.
     pub evidence: Evidence,
-    /// What officers and external algorithms get to see.
+    /// The readings shown to officers and passed to external algorithms.
     pub readings: Vec<ReadingContent>,
 }

@@ -1,4 +1,4 @@
-//! Two containers on one trailer: each one's part of the image.
+//! Splits the image of a trailer with two containers into one part per container.
 
 use std::ops::Range;
 
@@ -6,7 +6,7 @@ use portcullis_detectors::radiography::RadiographyInterpreter;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
 
-/// The columns of the left container and those of the right one; none unless the image shows two.
+/// Returns the column ranges of the `[left, right]` containers, or `None` unless the image shows exactly two.
 pub(crate) fn parts(strips: &[ImageStrip]) -> Option<[Range<u32>; 2]> {
     let mut interpreter = RadiographyInterpreter::new();
     for strip in strips {
@@ -21,7 +21,7 @@ pub(crate) fn parts(strips: &[ImageStrip]) -> Option<[Range<u32>; 2]> {
     Some([0..joint, joint..u32::MAX])
 }
 
-/// Replaces all other columns by air, so that places keep their column numbers.
+/// Replaces the columns outside `range` with air. Unlike cropping, this preserves column indices.
 pub(crate) fn only(mut strips: Vec<ImageStrip>, kept: &Range<u32>) -> Vec<ImageStrip> {
     for strip in &mut strips {
         for energy in &mut strip.energies {

@@ -1,5 +1,5 @@
-//! Reads the files that a person uploads for one vehicle. A gateway has to deliver whatever it finds, but a person can correct a
-//! mistake, so an incomplete or ambiguous upload is refused.
+//! Reads the files that a user uploads for one vehicle. Incomplete or ambiguous uploads are rejected because the user
+//! can correct them, whereas a gateway must deliver every file that it finds.
 
 use std::collections::BTreeSet;
 
@@ -13,16 +13,18 @@ use crate::scan_file::dimensions;
 /// The contents of an upload.
 #[derive(Debug)]
 pub struct Upload {
-    /// The scanner's record, completed from the files and the typed numbers.
+    /// The scanner's record, supplemented with data from the other files and the container numbers that the user typed.
     pub record: Record,
-    /// The position and kind of each file, with the main image before the other images.
+    /// The index and kind of each file, with the main image before the other images.
     pub files: Vec<(usize, FileKind)>,
 }
 
-/// Reads files by name and content. A TOML file is the record's mapping; unless it names a zone, local times are in `time_zone`.
+/// Reads an upload from `(name, content)` pairs. A TOML file is used as the record's mapping. Local times are
+/// interpreted in `time_zone` unless the mapping sets a zone.
 ///
 /// # Errors
-/// A message for the uploader, when a file is unreadable or missing, or the container numbers are missing or contradictory.
+/// Fails with a message for the user if a file is unreadable or missing, or if the container numbers are missing or
+/// contradictory.
 pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Result<Upload, String> {
     let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_of(name)));
     let mut record = find_record(files, &mut kinds, time_zone)?;
@@ -37,7 +39,7 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
             _ => {}
         }
     }
-    // Beside a record, several pictures may be photos and previews.
+    // If a record comes with several pictures, some may be photos or previews.
     let pictures = kinds.iter().filter(|kind| **kind == FileKind::Image).count();
     let may_be_photos = !record.measurements.is_empty() || (pictures > 1 && record != Record::default());
     for (at, kind) in kinds.into_iter().enumerate() {
@@ -76,7 +78,8 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
     Ok(Upload { record, files: sorted })
 }
 
-/// Returns an empty record if there is none. Corrects the kind of N42 files that are named like a record.
+/// Parses the upload's record, or returns an empty record if there is none. Also corrects the kind of N42 files that
+/// have a record's extension.
 fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, String> {
     let mapping = match files.iter().find(|(name, _)| matches("*.toml", name)) {
         Some((name, content)) => {

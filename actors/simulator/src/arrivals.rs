@@ -1,4 +1,4 @@
-//! When trucks come.
+//! Generates truck arrival times.
 
 use portcullis_domain::id::Timestamp;
 
@@ -8,32 +8,32 @@ const HOUR_MS: u64 = 3_600_000;
 const HOURS_OF_A_WEEK: u64 = 168;
 const WEEK_MS: u64 = HOURS_OF_A_WEEK * HOUR_MS;
 
-/// How trucks arrive. All rates are of the port's clock.
+/// The truck arrival process. All rates are in simulated port time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arrivals {
-    /// Everybody is there at the start.
+    /// All trucks arrive at the start.
     AtOnce,
-    /// One truck after the other at equal distances.
+    /// Trucks arrive at a fixed interval.
     Constant {
-        /// Milliseconds from one to the next.
+        /// The interval between trucks, in milliseconds.
         every_ms: u64,
     },
-    /// At random with the same rate at every hour (Poisson).
+    /// A Poisson process with a constant rate.
     Poisson {
-        /// Trucks an hour on average; 0 is the same as [`Arrivals::AtOnce`].
+        /// The mean number of trucks per hour. 0 is equivalent to [`Arrivals::AtOnce`].
         per_hour: u32,
     },
-    /// At random with the rate of each hour of the week at a real terminal. On Sundays nobody comes.
+    /// A Poisson process whose hourly rate follows a real terminal's weekly profile. No trucks arrive on Sundays.
     Weekly {
-        /// Trucks a week on average; 0 is the same as [`Arrivals::AtOnce`].
+        /// The mean number of trucks per week. 0 is equivalent to [`Arrivals::AtOnce`].
         per_week: u32,
-        /// Whether the terminal books slots, which flattens the peaks.
+        /// Whether the terminal uses slot booking, which flattens the peaks.
         slot_booking: bool,
     },
 }
 
 impl Default for Arrivals {
-    /// 12,000 a week: about 233 in the peak hour, as at a large terminal.
+    /// 12,000 trucks per week, or about 233 in the peak hour, as at a large terminal.
     fn default() -> Self {
         Self::Weekly {
             per_week: 12_000,
@@ -44,7 +44,8 @@ impl Default for Arrivals {
 
 type Week = [[u16; 24]; 6];
 
-/// Monday to Saturday by hour, unit 1e-5 of a week; a slightly distorted real terminal (conflowgen, MIT).
+/// Hourly arrivals from Monday to Saturday, in units of 1e-5 of the weekly total. The data is from a real terminal,
+/// slightly perturbed (conflowgen, MIT licence).
 const WITHOUT_BOOKING: Week = [
     [
         0, 0, 0, 0, 0, 396, 828, 787, 905, 1065, 1275, 1664, 1403, 1480, 1497, 1114, 1389, 1082, 833, 699, 515, 300,
@@ -90,15 +91,15 @@ const WITH_BOOKING: Week = [
     ],
 ];
 
-/// Walks through the arrivals, one truck after the other.
+/// A generator of successive arrival times.
 #[derive(Debug)]
 pub(crate) struct ArrivalTimes {
     arrivals: Arrivals,
     seed: u64,
-    /// How far into a week of the epoch the plan starts.
+    /// The plan's start time since the Unix epoch, modulo one week.
     phase_ms: u64,
     index: u64,
-    /// Milliseconds after the start, of the last truck.
+    /// Relative to the start of the plan.
     at_ms: f64,
 }
 
@@ -113,7 +114,7 @@ impl ArrivalTimes {
         }
     }
 
-    /// Milliseconds after the start at which the next truck is there. Never descends.
+    /// Returns the next arrival time, in milliseconds after the start. The sequence is non-decreasing.
     pub(crate) fn next_ms(&mut self) -> u64 {
         let index = self.index;
         self.index += 1;
@@ -128,7 +129,7 @@ impl ArrivalTimes {
                 let week = if slot_booking { &WITH_BOOKING } else { &WITHOUT_BOOKING };
                 let total: u32 = week.iter().flatten().map(|share| u32::from(*share)).sum();
                 let mut left = wait();
-                // The rate changes with the hour: spend the waiting time hour by hour.
+                // The rate changes every hour, so integrate it hour by hour until it reaches the exponential sample.
                 loop {
                     let now_ms = self.at_ms as u64;
                     let share = share_of_hour(week, self.phase_ms + now_ms);
@@ -149,7 +150,7 @@ impl ArrivalTimes {
     }
 }
 
-/// Days of the epoch begin with a Thursday.
+/// Returns the profile's value at `epoch_ms`. The three-day offset is needed because the Unix epoch was a Thursday.
 fn share_of_hour(week: &Week, epoch_ms: u64) -> u16 {
     let hour_of_week = (epoch_ms / HOUR_MS + 3 * 24) % HOURS_OF_A_WEEK;
     let (day, hour) = (hour_of_week / 24, hour_of_week % 24);

@@ -1,4 +1,4 @@
-//! Decisions held against the truth: what was missed, and what was stopped for nothing.
+//! Compares decisions with the ground truth to count false negatives and false positives.
 
 use std::collections::BTreeMap;
 
@@ -8,41 +8,42 @@ use portcullis_domain::policy::Tier;
 
 use crate::plan::{PortPlan, Visit};
 
-/// How often a family was there, and how often it got through.
+/// Counts of present and missed threats for one threat family.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct FamilyCount {
-    /// Containers with the family, among those decided.
+    /// The number of decided containers with a threat of this family.
     pub present: u32,
-    /// Those of them that were released.
+    /// The number of those containers that were released.
     pub missed: u32,
 }
 
-/// A container with a threat that was released.
+/// A false negative: a released container that carried a threat.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missed {
-    /// Which container.
+    /// The container number.
     pub equipment: EquipmentId,
-    /// What was in it, for people.
+    /// A human-readable description of its real contents.
     pub summary: String,
 }
 
-/// How good decisions were.
+/// A confusion matrix of decisions against the ground truth.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Assessment {
     /// Containers without a decision.
     pub undecided: u32,
-    /// Containers without a threat: released, reviewed, examined.
+    /// Counts of compliant containers, as `[released, reviewed, examined]`.
     pub honest: [u32; 3],
-    /// Containers with at least one threat: released, reviewed, examined.
+    /// Counts of containers with at least one threat, as `[released, reviewed, examined]`.
     pub threats: [u32; 3],
-    /// By family.
+    /// Counts per threat family.
     pub families: BTreeMap<ThreatFamily, FamilyCount>,
-    /// What got through, in order of arrival.
+    /// The false negatives, in order of arrival.
     pub missed: Vec<Missed>,
 }
 
 impl Assessment {
-    /// Compares decisions with the truth. `tier_of` says what was decided about a container.
+    /// Compares decisions with the plan's ground truth. `tier_of` returns a container's tier, or `None` if it is
+    /// undecided.
     pub fn of(plan: &PortPlan, tier_of: impl Fn(&EquipmentId) -> Option<Tier>) -> Self {
         let mut assessment = Self::default();
         for visit in plan.visits() {

@@ -1,13 +1,13 @@
-//! What containers carry: a catalogue of goods with commodity codes, origins and natural radioactivity.
+//! A catalogue of simulated goods, with commodity codes, origins and natural radioactivity.
 
-/// How goods are carried.
+/// A category of cargo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cargo {
-    /// Nothing.
+    /// An empty container.
     Empty,
     /// Dry goods.
     Standard,
-    /// Cooled.
+    /// Refrigerated goods.
     Reefer,
     /// Dangerous goods.
     Dangerous,
@@ -18,17 +18,18 @@ pub enum Cargo {
 pub struct Goods {
     /// Harmonised System code, six digits.
     pub code: &'static str,
-    /// As a trader would write it.
+    /// The description that a trader would declare.
     pub description: &'static str,
-    /// How it is carried.
+    /// The cargo category.
     pub cargo: Cargo,
-    /// Share among goods carried so, any unit.
+    /// The relative frequency within the cargo category.
     pub share: u32,
-    /// Cents for a kilogram.
+    /// The typical price, in cents per kilogram.
     pub cents_per_kg: u32,
-    /// Where it comes from, two letters each.
+    /// The possible countries of origin, as two-letter codes.
     pub origins: &'static [&'static str],
-    /// Gamma counts a second that a full container of it adds at the portal on average; 0 for most goods.
+    /// The mean gamma count rate that a full container adds at the portal, in counts per second, from naturally
+    /// occurring radioactive material (NORM). 0 for most goods.
     pub norm_cps: u32,
     /// UN number of dangerous goods.
     pub un_number: Option<u16>,
@@ -97,11 +98,11 @@ const fn dangerous(
     }
 }
 
-/// Radioactive material, declared: class 7 of the dangerous goods.
+/// The commodity code for declared radioactive material (dangerous goods class 7).
 pub(crate) const CLASS_7: &str = "284443";
 
-/// The catalogue. Shares are of the order seen in trade; counts of natural radioactivity are of the order that makes
-/// potash, tiles, granite and cat litter the usual innocent alarms and bananas just invisible.
+/// All simulated goods. Frequencies roughly follow real trade. Natural radioactivity is set so that potash, tiles,
+/// granite and cat litter cause the usual nuisance alarms, while bananas stay just below the detection limit.
 pub const CATALOGUE: &[Goods] = &[
     dry(
         "610910",

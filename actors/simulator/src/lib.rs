@@ -1,23 +1,25 @@
-//! A sea port with ground truth: what is announced, what is really inside, and what the devices of a lane read.
+//! Simulates a seaport with a known ground truth: container declarations, the real contents, and the readings of a
+//! lane's devices.
 //!
-//! Pure: no I/O, no clock, no state. Everything is a function of a seed, so that a port can be made again, in another
-//! process or on another day, and is the same port.
+//! The crate has no I/O, clock or mutable global state. All output is a function of a seed, so any process can
+//! reproduce the same port at any time. Start with `PortPlan::new` and `ReadingSource::readings`.
 //!
-//! - [`plan`]: [`PortPlan`] lists the [`Visit`]s: trucks, containers, declarations and the truth about them.
-//! - [`sensors`]: [`Sensors`] are response models of radiation portal, weighbridge, number camera, X-ray portal, trace detector,
-//!   resonance station and magnetometer arch. They are the simulator's own, so that interpreting is never tested on itself.
-//!   X-ray images show realistic [`Cargo`] or blocks; [`ScanTruth`] says where things really are in them.
-//! - [`pass`]: [`ReadingSource`] lists the readings of one device for one pass, in order; an [`Outfit`] says which devices
-//!   the lanes have.
-//! - [`assessment`]: [`Assessment`] compares decisions with the truth.
+//! - [`plan`]: [`PortPlan`] lists the [`Visit`]s, each with its truck, container, declaration and ground truth.
+//! - [`sensors`]: [`Sensors`] models the response of the radiation portal, weighbridge, OCR camera, X-ray portal, trace
+//!   detector, NQR station and magnetometer arch. The models are separate from the interpreters, so an interpreter is
+//!   never tested against its own model. X-ray images show realistic [`Cargo`] or blocks, and [`ScanTruth`] gives the
+//!   true positions of the objects in them.
+//! - [`pass`]: [`ReadingSource`] generates one device's readings for a pass, in order. An [`Outfit`] selects the
+//!   devices that the lanes have.
+//! - [`assessment`]: [`Assessment`] compares decisions with the ground truth.
 //!
-//! # The law of noise
-//! A reading depends on seed, container, modality and sample, and on nothing else: not on lane, time, attempt or order
-//! of calls. A container that is scanned again, elsewhere, after a fault, reads the same.
+//! # Determinism
+//! A reading depends only on the seed, container, modality and sample number, and not on the lane, time, attempt or
+//! call order. Scanning a container again, for example on another lane after a fault, gives identical readings.
 //!
-//! # What is left out
-//! No sample of a pass is ever lost; what a radio or a cable does to readings is for whoever sends them. The shadow of a
-//! vehicle is the same at all energies, and energy scales do not drift.
+//! # Limitations
+//! Samples are never lost; simulating transmission faults is up to the caller that sends the readings. A vehicle
+//! suppresses background radiation equally at all energies, and energy calibrations do not drift.
 
 pub mod arrivals;
 pub mod assessment;

@@ -1,4 +1,4 @@
-//! Randomness without state: every draw is named, and the name decides the value.
+//! Deterministic random streams. Each stream is derived from a seed and a label, so there is no shared RNG state.
 
 mod normal;
 mod poisson;
@@ -17,15 +17,15 @@ pub(crate) use quantiles::fill_normal;
 
 const CONTEXT: &[u8] = b"portcullis.simulator.v1\0";
 
-/// A stream of random values that is fixed by its name.
+/// A stream of random values determined by a seed and a label.
 ///
-/// The stream is ChaCha8 keyed with SHA-256 of the name. Logarithm and exponential come from plain Rust code, so the
-/// same name gives the same bits on every platform.
+/// The stream is ChaCha8 keyed with the SHA-256 of both. Logarithms and exponentials use a pure-Rust implementation, so
+/// results are bit-identical on every platform.
 #[derive(Debug, Clone)]
 pub struct Noise(ChaCha8Rng);
 
 impl Noise {
-    /// The stream of one sample of one modality of one container.
+    /// Returns the stream for one sample of a container and modality.
     pub fn of_reading(seed: u64, equipment: &EquipmentId, modality: Modality, sample: SampleNo) -> Self {
         Self::named(
             seed,
@@ -36,22 +36,23 @@ impl Noise {
         )
     }
 
-    /// The stream of what stays the same over a whole pass of one container, such as a broken detector.
+    /// Returns the stream for properties that are constant during a container's pass, such as a broken detector.
     pub fn of_pass(seed: u64, equipment: &EquipmentId, modality: Modality) -> Self {
         Self::named(seed, "pass", equipment.as_str(), modality.as_str(), 0)
     }
 
-    /// The stream of the energies of one radiation sample of one container; of what emits them for sample 0.
+    /// Returns the stream for the energy spectra of one radiation sample of a container. The stream for sample 0
+    /// determines the emitters.
     pub(crate) fn of_spectra(seed: u64, equipment: &EquipmentId, sample: SampleNo) -> Self {
         Self::named(seed, "spectra", equipment.as_str(), "", u64::from(sample.0))
     }
 
-    /// The stream of what belongs to the port as a whole, such as the efficiency of its detectors.
+    /// Returns the stream for a port-wide property, such as detector efficiency.
     pub(crate) fn of_port(seed: u64, what: &str) -> Self {
         Self::named(seed, "port", what, "", 0)
     }
 
-    /// The stream of one aspect of the visit with this index.
+    /// Returns the stream for one aspect of the visit at `index`.
     pub(crate) fn of_visit(seed: u64, aspect: &str, index: u64) -> Self {
         Self::named(seed, "visit", aspect, "", index)
     }
@@ -60,7 +61,7 @@ impl Noise {
         let mut hash = Sha256::new();
         hash.update(CONTEXT);
         hash.update(seed.to_be_bytes());
-        // With its length in front of each part, no two names have the same bytes.
+        // Length-prefix each part so that different labels never have the same encoding.
         for part in [realm, subject, modality] {
             hash.update((part.len() as u64).to_be_bytes());
             hash.update(part.as_bytes());
@@ -69,49 +70,50 @@ impl Noise {
         Self(ChaCha8Rng::from_seed(hash.finalize().into()))
     }
 
-    /// 64 random bits.
+    /// Returns 64 random bits.
     pub fn bits(&mut self) -> u64 {
         self.0.next_u64()
     }
 
-    /// Uniform in [0, 1).
+    /// Samples uniformly from [0, 1).
     pub fn unit(&mut self) -> f64 {
         (self.bits() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// True with probability `permille` / 1000.
+    /// Returns `true` with probability `permille` / 1000.
     pub fn chance(&mut self, permille: u32) -> bool {
         self.below(1_000) < u64::from(permille)
     }
 
-    /// Uniform in 0 to `end` - 1; 0 if `end` is 0.
+    /// Samples uniformly from 0 to `end` - 1. Returns 0 if `end` is 0.
     pub fn below(&mut self, end: u64) -> u64 {
-        // The high half of the product: the bias is at most end / 2^64.
+        // Take the high half of the product. The bias is at most end / 2^64.
         let wide = u128::from(self.bits()) * u128::from(end);
         (wide >> 64) as u64
     }
 
-    /// Uniform in `low` to `high`, both included.
+    /// Samples uniformly from `low..=high`.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low.saturating_add(self.below(high.saturating_sub(low).saturating_add(1)))
     }
 
-    /// Uniform in [`low`, `high`).
+    /// Samples uniformly from [`low`, `high`).
     pub fn range(&mut self, low: f64, high: f64) -> f64 {
         low + (high - low) * self.unit()
     }
 
-    /// Log-uniform in [`low`, `high`), both positive: each factor is as likely as any other.
+    /// Samples log-uniformly from [`low`, `high`). Both bounds must be positive.
     pub fn spread(&mut self, low: f64, high: f64) -> f64 {
         low * libm::exp(libm::log(high / low) * self.unit())
     }
 
-    /// Exponential with mean 1.
+    /// Samples an exponential distribution with mean 1.
     pub fn exponential(&mut self) -> f64 {
         -libm::log(1.0 - self.unit())
     }
 
-    /// Normal with mean 0 and standard deviation 1 (Marsaglia's polar method); for thousands of them there is `Normal`.
+    /// Samples the standard normal distribution, using Marsaglia's polar method. `Normal` is faster for thousands of
+    /// samples.
     pub fn normal(&mut self) -> f64 {
         loop {
             let (x, y) = (self.range(-1.0, 1.0), self.range(-1.0, 1.0));
@@ -122,12 +124,13 @@ impl Noise {
         }
     }
 
-    /// Poisson with the given mean; see `Poisson`. A mean that is not positive gives 0.
+    /// Samples a Poisson distribution (see `Poisson`). Returns 0 if `mean` is not positive.
     pub fn poisson(&mut self, mean: f64) -> u64 {
         Poisson::new(mean).draw(self)
     }
 
-    /// One of `items`, with the weights that `weight` gives. The last one if all weights are 0; none if there is none.
+    /// Picks an item with probability proportional to `weight`. Returns the last item if all weights are 0, and `None`
+    /// if `items` is empty.
     pub fn pick<'a, T>(&mut self, items: &'a [T], weight: impl Fn(&T) -> u32) -> Option<&'a T> {
         let total: u64 = items.iter().map(|item| u64::from(weight(item))).sum();
         let mut left = self.below(total);

@@ -1,4 +1,4 @@
-//! Container numbers, most of them proper, some as odd as those in real declarations.
+//! Generates container numbers. Most are valid, and a few have the irregularities seen in real declarations.
 
 use std::collections::BTreeSet;
 
@@ -6,23 +6,24 @@ use portcullis_domain::equipment::EquipmentId;
 
 use crate::noise::Noise;
 
-/// Codes in the style of container owners. Made up.
+/// Fictitious owner codes.
 const OWNERS: [&str; 12] = [
     "QPT", "ZLX", "VRK", "KWJ", "XQM", "BZV", "JXC", "WQH", "YVT", "DQX", "HZK", "UFQ",
 ];
 
-/// How many of a thousand numbers are odd.
+/// The share of irregular numbers, per thousand.
 pub const ODD_PERMILLE: u32 = 20;
 
-/// Draws a number that is not among `taken`.
+/// Generates a container number that is not in `taken`.
 ///
-/// About 2 % are odd: a wrong check digit, remainder 10 (written 0), a missing digit, another category letter, or not
-/// the shape of ISO 6346 at all. Owners avoid serials with remainder 10, so ordinary numbers have none.
+/// About 2 % are irregular: they have a wrong check digit, a checksum remainder of 10 (written as 0), a missing digit,
+/// an unusual category letter, or a format other than ISO 6346. Real owners avoid serials with remainder 10, so regular
+/// numbers never have it.
 pub(crate) fn draw(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
     draw_for(seed, "number", index, taken)
 }
 
-/// As [`draw`], for another purpose: the number that is really painted on a container that was swapped.
+/// Like [`draw`], but uses a separate stream to generate the number actually painted on a swapped container.
 pub(crate) fn draw_painted(seed: u64, index: u64, taken: &BTreeSet<EquipmentId>) -> EquipmentId {
     draw_for(seed, "painted number", index, taken)
 }
@@ -44,7 +45,8 @@ fn draw_for(seed: u64, aspect: &str, index: u64, taken: &BTreeSet<EquipmentId>) 
     }
 }
 
-/// A known owner first; when their numbers run out, any three consonants, of which there are enough for every plan.
+/// Picks an owner code from `OWNERS`. After repeated collisions, picks any three consonants, which gives enough numbers
+/// for any plan.
 fn owner(noise: &mut Noise, attempt: u32) -> String {
     const CONSONANTS: &[u8] = b"BCDFGHJKLMNPQRSTVWXZ";
     if attempt < 8 {
@@ -72,7 +74,7 @@ fn odd(noise: &mut Noise) -> String {
     let owner = owner(noise, 0);
     let any = |_| true;
     match noise.below(8) {
-        // A digit that another rule or a typing error gave.
+        // A wrong check digit, as from a typo or a different algorithm.
         0..=2 => {
             let mut number = proper(noise, &owner, 'U', any);
             let digit = number.pop().and_then(|digit| digit.to_digit(10)).unwrap_or(0);
@@ -98,7 +100,8 @@ fn odd(noise: &mut Noise) -> String {
     }
 }
 
-/// Sum of value x 2^position, mod 11 (ISO 6346). Letters count from 10 and skip 11, 22 and 33.
+/// Computes the ISO 6346 checksum: the sum of value x 2^position, mod 11. Letter values start at 10 and skip 11, 22
+/// and 33.
 fn remainder(first_ten: &str) -> u32 {
     let value = |c: char| match c {
         '0'..='9' => u32::from(c) - u32::from('0'),
@@ -139,7 +142,7 @@ mod tests {
             findings.extend(found.into_iter().map(|finding| finding.code));
             assert!(taken.insert(id));
         }
-        assert!((300..500).contains(&odd), "{odd} odd of 20,000");
+        assert!((300..500).contains(&odd), "{odd} irregular of 20,000");
         assert!(remainder_ten > 30, "{remainder_ten}");
         assert_eq!(
             findings.into_iter().collect::<Vec<_>>(),

@@ -1,4 +1,4 @@
-//! What one device sends during a pass.
+//! Generates the readings that each device sends during a pass.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::SampleNo;
@@ -9,20 +9,22 @@ use crate::plan::Visit;
 use crate::sensors::{Access, CARRIERS, Cargo, Condition, Portal, Sensors, View};
 use crate::truck::SAMPLE_PERIOD_MS;
 
-/// Which devices the lanes of a simulated port have.
+/// The set of devices installed on a simulated lane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Outfit {
-    /// What every container has to pass: a radiation portal that counts, a weighbridge, a camera. Cheap to simulate.
+    /// The devices that every container must pass: a gross-counting radiation portal, a weighbridge and a camera. Cheap
+    /// to simulate.
     #[default]
     Basic,
-    /// Every kind of detector that a first look has, and a portal that tells energies. A pass makes about two megabytes of readings.
+    /// Every detector used in a first scan, with a spectroscopic portal. A pass produces about two megabytes of
+    /// readings.
     Full,
-    /// For a second look: an X-ray portal that looks from above, and a camera.
+    /// The devices for a rescan: a top-view X-ray portal and a camera.
     Above,
 }
 
 impl Outfit {
-    /// The modalities that have a device, in the order of [`Modality::ALL`].
+    /// Returns the modalities that have a device, in the order of [`Modality::ALL`].
     pub fn modalities(self) -> &'static [Modality] {
         match self {
             Self::Basic => &[Modality::Radiation, Modality::Weighbridge, Modality::Ocr],
@@ -47,21 +49,21 @@ impl Outfit {
     }
 }
 
-/// The readings of the devices of a lane, in the order in which they are captured.
+/// Generates the readings of a lane's devices, in capture order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadingSource {
     sensors: Sensors,
 }
 
 impl ReadingSource {
-    /// The devices of the port with this seed and outfit.
+    /// Creates a source for the given port seed and set of devices.
     pub fn new(seed: u64, outfit: Outfit) -> Self {
         Self {
             sensors: Sensors::new(seed).with_portal(outfit.portal()),
         }
     }
 
-    /// The same with cargo drawn in this way in X-ray images.
+    /// Sets how cargo is rendered in X-ray images.
     #[must_use]
     pub fn with_cargo(self, cargo: Cargo) -> Self {
         Self {
@@ -69,7 +71,7 @@ impl ReadingSource {
         }
     }
 
-    /// The same with every X-ray image of realistic cargo taken under one condition.
+    /// Uses `condition` for every X-ray image of realistic cargo.
     #[must_use]
     pub fn with_condition(self, condition: Condition) -> Self {
         Self {
@@ -77,17 +79,16 @@ impl ReadingSource {
         }
     }
 
-    /// The response models behind it.
+    /// Returns the underlying sensor response models.
     pub fn sensors(&self) -> Sensors {
         self.sensors
     }
 
-    /// Everything that the device of a modality reads in a pass of this container, whether the outfit has the device or
-    /// not. Readings are made one by one as they are asked for.
+    /// Lazily generates all readings of `modality` for one pass of `visit`, even if the outfit has no such device.
     /// - radiation: a background as sample 0 and then samples 1, 2, ...
-    /// - radiography, from the side and from above: columns while the box is before the beam
+    /// - radiography, from the side and from above: image columns while the container is in the beam
     /// - magnetometer: the whole profile, at the last sample
-    /// - NQR: one excitation for each carrier, at samples 1, 2, ...
+    /// - NQR: one excitation for each carrier frequency, at samples 1, 2, ...
     /// - trace: two blanks as sample 0 and two swabs
     /// - weighbridge and camera: one reading each, at sample 1
     pub fn readings<'a>(
@@ -109,7 +110,7 @@ impl ReadingSource {
         let mut radiograph = None;
         samples.filter_map(move |number| {
             let sample = match modality {
-                // 0, 0, 1, 2.
+                // The four trace readings have sample numbers 0, 0, 1, 2.
                 Modality::Trace => SampleNo(number.saturating_sub(1)),
                 _ => SampleNo(number),
             };
@@ -128,7 +129,7 @@ impl ReadingSource {
                 }
                 Modality::Magnetometer => ReadingContent::MagneticProfile(sensors.magnetic_profile(visit)),
                 Modality::Nqr => ReadingContent::Nqr(sensors.nqr(visit, access(visit), sample)?),
-                // Numbers 0 and 1 are the blanks of samples 1 and 2; both come before the pass.
+                // Readings 0 and 1 are the blanks for samples 1 and 2. Both precede the pass.
                 Modality::Trace if number < 2 => {
                     ReadingContent::IonMobility(sensors.trace_blank(visit, SampleNo(number + 1))?)
                 }
@@ -139,14 +140,15 @@ impl ReadingSource {
         })
     }
 
-    /// When a sample is complete, milliseconds of the port's clock after the start of the pass; 0 for a background.
+    /// Returns when a sample is complete, in milliseconds of port time after the start of the pass. Returns 0 for a
+    /// background.
     pub fn captured_after_ms(sample: SampleNo) -> u64 {
         u64::from(sample.0) * SAMPLE_PERIOD_MS
     }
 }
 
-/// Dangerous goods stand with open doors before the coil, where their stowage is looked at anyway. All other boxes stay
-/// shut, and steel lets no radio wave through.
+/// Returns whether the doors are open at the NQR coil. They are open for dangerous goods, whose stowage is checked
+/// anyway. All other containers stay shut, so their steel walls block the radio signal.
 fn access(visit: &Visit) -> Access {
     let dangerous = |item: &GoodsItem| item.dangerous_goods.is_some();
     if visit.announcement.manifest.goods.iter().any(dangerous) {

@@ -1,4 +1,4 @@
-//! The plan of a port: which containers come, when, with which declaration, and what is really in them.
+//! Generates a port's traffic: the containers, their arrival times, their declarations and their real contents.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,32 +15,32 @@ use crate::number;
 use crate::truck::Truck;
 use crate::truth::{Circumstances, Truth, permille_of};
 
-/// What a port is like.
+/// The parameters of a simulated port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortOptions {
     /// The terminal that containers are announced at.
     pub terminal: TerminalId,
-    /// The port's clock at the start of the plan.
+    /// The port time at the start of the plan.
     pub starts_at: Timestamp,
-    /// How trucks arrive.
+    /// The truck arrival process.
     pub arrivals: Arrivals,
-    /// How many of a thousand containers hide a threat, by family in the order of
-    /// [`ThreatFamily::ALL`](portcullis_domain::evidence::ThreatFamily::ALL). Narcotics are four times as likely with
-    /// goods of some origins and rarer with others.
+    /// Threats per thousand containers, by family in the order of
+    /// [`ThreatFamily::ALL`](portcullis_domain::evidence::ThreatFamily::ALL). Narcotics are four times as likely for
+    /// some origins, and less likely for the others.
     pub threat_permille: [u32; 6],
-    /// How many of a thousand laden containers have a careless declared mass, wrong by 5 to 18 %.
+    /// The share of laden containers whose declared mass is accidentally wrong by 5 to 18 %, per thousand.
     pub careless_permille: u32,
-    /// How many of a thousand containers were swapped: another number is painted on the box than was announced.
-    /// The truth counts them as undeclared goods.
+    /// The share of swapped containers, per thousand. Their painted number differs from the announced number, and the
+    /// ground truth counts them as undeclared goods.
     pub swapped_permille: u32,
-    /// How unevenly goods are packed, against what is usual, in percent: how much packages differ, how many odd ones there are, and
-    /// how much denser or looser one shipment is than the next.
+    /// Packing irregularity, in percent of the typical level. Scales the variation between packages, the number of
+    /// atypical packages, and the variation in density between shipments.
     pub clutter_percent: u32,
 }
 
 impl PortOptions {
-    /// The defaults for a terminal. Threats are somewhat more frequent than in reality (where most families are far
-    /// below one in a thousand), so that 500 containers show every tier.
+    /// Returns the default options for a terminal. Threats are more frequent than in reality (where most families are
+    /// far below one in a thousand), so that 500 containers cover every tier.
     pub fn new(terminal: TerminalId) -> Self {
         Self {
             terminal,
@@ -54,17 +54,17 @@ impl PortOptions {
         }
     }
 
-    /// As [`PortOptions::new`], for the terminal with this label.
+    /// Like [`PortOptions::new`], but parses the terminal id from `label`.
     ///
     /// # Errors
-    /// Refuses a label that cannot name a terminal.
+    /// Fails if `label` is not a valid terminal id.
     pub fn for_terminal(label: &str) -> Result<Self, InvalidId> {
         Ok(Self::new(TerminalId::new(label)?))
     }
 }
 
 impl PortOptions {
-    /// How likely it is that a container with goods of this origin has this threat in it.
+    /// Returns the probability that a container from `origin` carries a threat of `family`.
     fn threat_chance(&self, family: ThreatFamily, origin: &str) -> f64 {
         let hidden = f64::from(permille_of(&self.threat_permille, family, origin)) / 1_000.0;
         match family {
@@ -75,25 +75,25 @@ impl PortOptions {
     }
 }
 
-/// One container that comes to the port.
+/// One container's visit to the port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Visit {
-    /// Position in the plan, from 0.
+    /// The 0-based position in the plan.
     pub index: u32,
-    /// The announced number.
+    /// The announced container number.
     pub equipment: EquipmentId,
-    /// What the terminal system says.
+    /// The announcement sent by the terminal operating system.
     pub announcement: Announcement,
-    /// When the truck is there, milliseconds of the port's clock after the start of the plan.
+    /// The truck's arrival time, in milliseconds of port time after the start of the plan.
     pub ready_after_ms: u64,
-    /// What is really there. Not for the port to see.
+    /// The ground truth, which must not be exposed to the system under test.
     pub truth: Truth,
     /// The vehicle.
     pub truck: Truck,
 }
 
 impl Visit {
-    /// The announcement with its times moved, as if the plan started at `start`.
+    /// Returns the announcement with its times shifted as if the plan started at `start`.
     pub fn announcement_from(&self, start: Timestamp) -> Announcement {
         let mut announcement = self.announcement.clone();
         let planned = announcement.ready_at;
@@ -105,8 +105,9 @@ impl Visit {
         announcement
     }
 
-    /// How many containers of a port with the options `wanted` this one stands for, if it was drawn with the options
-    /// `drawn`: the ratio of the probabilities of what it hides and does not hide.
+    /// Returns the importance-sampling weight of a visit generated with the options `sampled`, for a port with the
+    /// options `target`. This is the ratio of the probabilities of the visit's combination of present and absent
+    /// threats.
     pub fn importance(&self, drawn: &PortOptions, wanted: &PortOptions) -> f64 {
         let origin = self.announcement.manifest.dispatch_country.as_str();
         let ratio = |family: ThreatFamily| {
@@ -120,18 +121,18 @@ impl Visit {
         ThreatFamily::ALL.into_iter().map(ratio).product()
     }
 
-    /// From call-up to standing before the lane, milliseconds of the port's clock.
+    /// Returns the time from call-up to arrival at the lane, in milliseconds of port time.
     pub fn travel_ms(&self) -> u64 {
         self.truck.travel_ms
     }
 
-    /// Samples of a pass.
+    /// Returns the number of samples in a pass.
     pub fn pass_samples(&self) -> u32 {
         self.truck.pass_samples
     }
 }
 
-/// Everything that comes to a port.
+/// All visits to a simulated port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PortPlan {
     seed: u64,
@@ -141,8 +142,8 @@ pub struct PortPlan {
 }
 
 impl PortPlan {
-    /// Plans `containers` visits. The same arguments give the same plan; a longer plan begins with the shorter one.
-    /// Every container number is used once.
+    /// Generates `containers` visits with unique container numbers. The result is deterministic, and a shorter plan is
+    /// a prefix of a longer plan.
     pub fn new(seed: u64, containers: u32, options: PortOptions) -> Self {
         let mut arrivals = ArrivalTimes::new(options.arrivals, seed, options.starts_at);
         let mut taken = BTreeSet::new();
@@ -165,42 +166,42 @@ impl PortPlan {
         }
     }
 
-    /// The seed.
+    /// Returns the seed.
     pub fn seed(&self) -> u64 {
         self.seed
     }
 
-    /// What the port is like.
+    /// Returns the options used to generate the plan.
     pub fn options(&self) -> &PortOptions {
         &self.options
     }
 
-    /// All visits, in order of arrival.
+    /// Returns all visits, in order of arrival.
     pub fn visits(&self) -> &[Visit] {
         &self.visits
     }
 
-    /// The visit of the container that was announced under this number.
+    /// Looks up a visit by its announced container number.
     pub fn visit(&self, equipment: &EquipmentId) -> Option<&Visit> {
         self.visits.get(*self.by_equipment.get(equipment)?)
     }
 }
 
-/// A size of container.
 struct Size {
-    /// First sign of the size and type code, with the second for height.
+    /// The first two characters of the size and type code, which give length and height.
     code: &'static str,
     share: u32,
     length_mm: u32,
     tare_kg: u64,
-    /// Relative frequency of 2, 4, ... 30 tonnes in all, times 2.
+    /// Relative frequencies of the gross mass classes 2, 4, ... 30 tonnes, multiplied by 2.
     weights: [u32; 15],
 }
 
 const OF_20_FEET: [u32; 15] = [2, 2, 4, 5, 5, 6, 6, 6, 5, 5, 4, 4, 4, 2, 2];
 const OF_40_FEET: [u32; 15] = [0, 4, 10, 12, 18, 22, 22, 18, 8, 6, 6, 6, 2, 2, 2];
 
-/// Shares and weight classes: conflowgen, MIT. Old all-digit codes stand beside new ones, as in real lists.
+/// Shares and mass classes are from conflowgen (MIT licence). As in real data, manifests mix old all-digit size codes
+/// with current codes.
 const SIZES: [Size; 5] = [
     Size {
         code: "22",
@@ -239,7 +240,7 @@ const SIZES: [Size; 5] = [
     },
 ];
 
-/// Of a thousand containers.
+/// The share of each cargo category, per thousand containers.
 const CARGO_SHARES: [(Cargo, u32); 4] = [
     (Cargo::Empty, 120),
     (Cargo::Reefer, 70),
@@ -295,7 +296,7 @@ fn plan_visit(
     );
 
     name_prices(&mut Noise::of_visit(seed, "prices", number), &mut manifest, &truth);
-    // There is no file behind it, so its own bytes stand for the document.
+    // There is no source file, so use the digest of the encoded manifest as the document digest.
     manifest.document = Some(Document {
         digest: Digest::of(&to_bytes(&manifest)),
         format: "simulated/1".into(),
@@ -326,8 +327,8 @@ fn plan_visit(
     }
 }
 
-/// Prices differ from one shipment to the next. Whoever brings other goods than he declares makes a price up for them, and mostly a low
-/// one. By how much are assumptions.
+/// Adds random variation to the declared prices. Misdeclared goods get an invented price, which is usually too low. The
+/// magnitudes are assumptions.
 fn name_prices(noise: &mut Noise, manifest: &mut Manifest, truth: &Truth) {
     let made_up =
         truth.exchanged_for.is_some() || truth.concealed.iter().any(|one| one.family == ThreatFamily::Undeclared);
@@ -337,7 +338,7 @@ fn name_prices(noise: &mut Noise, manifest: &mut Manifest, truth: &Truth) {
     }
 }
 
-/// What is declared to be inside.
+/// The declared contents of a container.
 struct DeclaredLoad {
     /// Goods with their declared gross mass in grams.
     goods: Vec<(&'static Goods, u64)>,
@@ -405,7 +406,7 @@ fn load_goods(noise: &mut Noise, cargo: Cargo, goods_kg: u64, kinds: u32) -> Vec
 }
 
 fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) -> Manifest {
-    // Prices are in euros. The draw stays, so that a seed makes the same port in every release.
+    // Prices are always in euros. This unused draw must stay so that a seed generates the same port in every release.
     noise.pick(&[(); 3], |_| 1);
     let goods: Vec<GoodsItem> = load
         .goods
@@ -415,7 +416,7 @@ fn declare(noise: &mut Noise, cargo: Cargo, size: &Size, load: &DeclaredLoad) ->
             let packing = noise.between(20, 80);
             let factor = noise.range(0.8, 1.25);
             let hundredths = *mass_g as f64 / 1_000.0 * f64::from(goods.cents_per_kg) * factor;
-            // Every third code comes with the two digits of the combined nomenclature.
+            // A third of the codes include the two extra digits of the Combined Nomenclature.
             let code = if noise.chance(333) {
                 format!("{}00", goods.code)
             } else {

@@ -1,8 +1,9 @@
-//! Threats that nobody found, estimated from the logged probabilities of selection.
+//! Estimates the number of missed threats from the logged selection probabilities.
 //!
-//! A Horvitz-Thompson sum estimates all threats, and the finds are subtracted from it. Only examinations with a known
-//! probability enter the sum: mandatory ones, those that a scan demands, and the random sample. Officers' own choices have no
-//! known probability, so the random sample stands for those containers as well.
+//! A Horvitz-Thompson sum estimates the total number of threats, from which the finds are subtracted. Only examinations
+//! with a known probability enter the sum: mandatory ones, those required by a scan, and the random sample.
+//! Discretionary examinations by officers have no known probability, so the random sample represents those containers
+//! as well.
 
 use portcullis_domain::selection::CERTAIN_PPM;
 
@@ -10,14 +11,14 @@ use crate::document::{Cell, Measure, Unit};
 use crate::facts::{Due, Facts};
 use crate::stats::{MIN_OBSERVATIONS, Rate, enough, weighted_count_interval};
 
-/// With fewer finds in the random sample, the ratio of finds to estimated threats is too high on average.
+/// With fewer finds in the random sample, the detection rate (finds / estimated threats) is biased upwards.
 const MIN_RANDOM_FINDS: u64 = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct Misses {
     /// Containers that the random draw could pick for an examination.
     pub(super) covered: u64,
-    /// Those whose probability was zero, about which nothing can be said.
+    /// Containers excluded from the estimate, such as those with zero probability of examination.
     pub(super) uncovered: u64,
     /// Threats found in the covered containers.
     pub(super) found: u64,
@@ -27,12 +28,12 @@ pub(super) struct Misses {
     heaviest: f64,
 }
 
-/// Containers that are due for an examination. A weight is the inverse of the probability of that.
+/// A group of containers due for examination, each weighted by the inverse of its examination probability.
 #[derive(Debug, Default)]
 struct Stratum {
     due: u64,
     due_weight: f64,
-    /// Finds among those with an outcome.
+    /// The hit rate among containers with a recorded outcome.
     outcomes: Rate,
     outcome_weight: f64,
     find_weight: f64,
@@ -52,7 +53,7 @@ impl Stratum {
         }
     }
 
-    /// Containers without an outcome are taken to be like those with one.
+    /// Returns the factor that corrects for missing outcomes, assuming that they are missing at random.
     fn scale(&self) -> f64 {
         if self.outcomes.total > 0 {
             self.due_weight / self.outcome_weight
@@ -63,7 +64,8 @@ impl Stratum {
 }
 
 impl Misses {
-    /// With `scanned_only`, the population is the containers that were scanned, and probabilities are conditional on that.
+    /// Adds a container. With `scanned_only`, the population is the scanned containers, and probabilities are
+    /// conditional on being scanned.
     pub(super) fn add(&mut self, facts: &Facts, scanned_only: bool) {
         let selection = facts
             .selection
@@ -84,12 +86,12 @@ impl Misses {
         }
     }
 
-    /// The finds in the part of the random sample that stands for containers that nothing else would have had examined.
+    /// Returns the hit rate of the containers that were due for examination only because of the random draw.
     pub(super) fn sample(&self) -> Rate {
         self.random.outcomes
     }
 
-    /// Containers that were due for an examination and have no outcome.
+    /// Counts the containers that were due for an examination but have no outcome.
     pub(super) fn without_outcome(&self) -> u64 {
         [&self.demanded, &self.random]
             .map(|one| one.due - one.outcomes.total)
@@ -97,7 +99,7 @@ impl Misses {
             .sum()
     }
 
-    /// The missed threats, with the bounds of their interval.
+    /// Returns the number of missed threats as `[estimate, lower bound, upper bound]`.
     fn estimate(&self) -> [f64; 3] {
         let (mut unseen, mut variance, mut seen) = (0.0, 0.0, 0);
         for stratum in [&self.demanded, &self.random] {
@@ -111,7 +113,7 @@ impl Misses {
         [unseen, low, high].map(|threats| (threats - found_by_officers).clamp(0.0, (self.covered - self.found) as f64))
     }
 
-    /// A monotonic function of the missed threats.
+    /// Builds a cell by applying `transform`, which must be monotonic, to the estimate and its bounds.
     fn cell(&self, unit: Unit, of: impl Fn(f64) -> f64) -> Cell {
         let sample = self.sample();
         enough(sample.total, MIN_OBSERVATIONS, || {

@@ -19,13 +19,13 @@ pub use costs::CostRates;
 pub use scanners::scanners;
 pub use scope::{Comparison, Request};
 
-/// The default period, in days up to now.
+/// The length of the default period, which ends now, in days.
 pub const DEFAULT_DAYS: u64 = 30;
 
 /// Computes the report as of `now`.
 ///
 /// # Errors
-/// When the request names an unknown lane, compares scopes that overlap, or the source fails.
+/// Fails if the request names an unknown lane or compares overlapping scopes, or if the source cannot be read.
 pub fn report(
     source: &dyn Source,
     request: &Request,
@@ -35,7 +35,7 @@ pub fn report(
     let (scopes, caveats) = scope::resolve(source, request, now)?;
     let mut trend = trend::Trend::new(&scopes[0], now);
     let mut tallies: Vec<Tally> = scopes.into_iter().map(Tally::new).collect();
-    // Groups of lanes share one pass over their period.
+    // Scopes with the same period share a single read of the source.
     for same in tallies.chunk_by_mut(|a, b| a.scope.period == b.scope.period) {
         let period = same[0].scope.period;
         source.inspections(period, &mut |facts| {

@@ -6,7 +6,7 @@ use portcullis_domain::ledger::{Ledger, Scanner};
 use crate::document::{Cell, Column, Measure, Row, Section, Unit};
 use crate::period::Period;
 
-/// The section on installed scanners; none if the port has none.
+/// Builds the section on installed scanners. Returns `None` if the port has no scanners.
 pub fn scanners(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Section> {
     let row = |scanner: &Scanner| {
         let gaps = scanner.downtime(period.from, period.until, now);

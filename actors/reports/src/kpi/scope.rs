@@ -1,4 +1,5 @@
-//! Which containers a column of the report is about: a period, and perhaps a group of lanes.
+//! Resolves a request into scopes. A scope selects the containers of one report column by period and, optionally, by
+//! lane.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +10,14 @@ use super::lanes::{self, Lanes};
 use crate::period::{DAY_MS, Period};
 use crate::source::{Error, Source};
 
-/// What the report covers.
+/// The parameters of a KPI report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// The period.
+    /// The reporting period.
     pub period: Period,
     /// Only containers whose latest pass was on these lanes; empty for the whole port.
     pub lanes: BTreeSet<LaneId>,
-    /// What to compare with.
+    /// An optional baseline, shown in a second column.
     pub comparison: Option<Comparison>,
 }
 
@@ -35,15 +36,15 @@ pub enum Comparison {
 pub(super) struct Scope {
     pub(super) title: String,
     pub(super) period: Period,
-    /// The part of the period that is over, in milliseconds.
+    /// The part of the period between cluster bootstrap and now, in milliseconds.
     pub(super) elapsed_ms: u64,
-    /// Its lanes, with what they did in the period.
+    /// The lanes in the scope, with their history during the period.
     pub(super) lanes: Lanes,
-    /// Containers that passed none of its lanes count too.
+    /// If set, the scope also includes containers that passed through none of `lanes`.
     pub(super) whole_port: bool,
 }
 
-/// One or two scopes, and what a reader must know about them.
+/// Returns one scope per column (one or two), and the caveats to print in the report.
 pub(super) fn resolve(
     source: &dyn Source,
     request: &Request,
@@ -136,7 +137,7 @@ pub(super) fn resolve(
     Ok((scopes, notes))
 }
 
-/// The lanes with these ids, or all of them.
+/// Returns the lanes with the given ids, or all lanes if `ids` is empty.
 fn chosen(field: &'static str, all: &Lanes, ids: &BTreeSet<LaneId>) -> Result<Lanes, Error> {
     if let Some(unknown) = ids.iter().find(|id| !all.contains_key(id)) {
         let why = format!("{unknown} did not exist in the period; the port had {}", names(all));

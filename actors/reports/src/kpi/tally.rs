@@ -33,16 +33,16 @@ pub(super) struct Tally {
     pub(super) holding: Durations,
     pub(super) release: Durations,
     pub(super) controlled_release: Durations,
-    /// By the day of the announcement.
+    /// Volume per day of announcement.
     pub(super) days: BTreeMap<u64, Volume>,
-    /// First passes by their hour.
+    /// The number of first passes in each hour.
     pub(super) hours: BTreeMap<u64, u64>,
     pub(super) lanes: BTreeMap<LaneId, LaneWork>,
     pub(super) directions: BTreeMap<Option<Direction>, Traffic>,
-    /// By [`Facts::call`], with the number of the latest inspection.
+    /// Traffic per vessel call ([`Facts::call`]), with the number of the call's latest inspection.
     pub(super) calls: BTreeMap<String, (InspectionNo, Traffic)>,
     pub(super) sources: BTreeMap<SourceId, Quality>,
-    /// Pieces of evidence that were clear, degraded and shielded.
+    /// Evidence counts per sensor, as `[clear, degraded, shielded]`.
     pub(super) sensors: BTreeMap<Modality, [u64; 3]>,
 }
 
@@ -86,11 +86,12 @@ pub(super) struct LaneWork {
 #[derive(Debug, Default)]
 pub(super) struct Quality {
     pub(super) containers: u64,
-    /// Any defect, then number, code, origin, mass and contradiction.
+    /// Container counts per defect, as `[any, container number, HS code, origin, mass, contradicted]`.
     pub(super) defects: [u64; 6],
 }
 
-/// Seconds, ascending once the tally is finished. Four bytes for each keep the quantiles exact.
+/// Durations in seconds, sorted once the tally is finished. Storing every value (four bytes each) makes quantiles
+/// exact.
 #[derive(Debug, Default)]
 pub(super) struct Durations(Vec<f32>);
 
@@ -120,7 +121,7 @@ impl Traffic {
 
 impl Durations {
     pub(super) fn sort(&mut self) {
-        // Floats that are not negative have the order of their bits.
+        // Non-negative floats sort in the same order as their bit patterns.
         self.0.sort_unstable_by_key(|seconds| seconds.to_bits());
     }
 

@@ -74,7 +74,7 @@ fn log(source: &mut MemorySource, day: u64, event: Event) {
     ));
 }
 
-/// The simulated month with its lanes, each on the node of its number.
+/// Returns a simulated month with eight lanes, where lane `n` is placed on node `n`.
 fn port() -> MemorySource {
     let mut source = simulate(month()).0;
     for lane in 1..=8 {
@@ -236,7 +236,7 @@ fn a_random_sample_without_a_find_still_has_an_upper_bound_and_one_with_half_its
     .0;
     let document = ask(&source, &[], None, None).unwrap();
     let missed = measure(&document, "misses", "missed", "value");
-    // 3.69 events of weight 50.
+    // The Poisson upper bound for zero finds is 3.69, and each find has a weight of 50.
     assert_eq!((missed.value, missed.interval.unwrap().1.round()), (0.0, 184.0));
     assert_eq!(
         document.cell("misses", "detection_rate", "value"),
@@ -339,7 +339,7 @@ fn lanes_with_a_sensor_are_compared_with_those_without_and_a_refitted_one_is_lef
             .iter()
             .any(|note| note.ends_with("changed in the period or are not declared: lane 1."))
     );
-    // 4 % against 8 %.
+    // The simulated false alarm rates are 4 % and 8 %.
     let (low, high) = measure(&document, "rates", "false_alarm_rate", "difference")
         .interval
         .unwrap();

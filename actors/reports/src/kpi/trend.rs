@@ -1,4 +1,4 @@
-//! The key figures in equal parts of the period.
+//! The trend section, which shows the main KPIs for equal sub-periods of the reporting period.
 
 use portcullis_domain::id::Timestamp;
 
@@ -14,7 +14,8 @@ const PARTS: u64 = 5;
 pub(super) struct Trend(Vec<(Period, Traffic, Durations)>);
 
 impl Trend {
-    /// Time before the cluster's start, or still to come, would look like a rise or a fall.
+    /// Splits the scope's period. Excludes the future and time before cluster bootstrap, which would show as a spurious
+    /// trend.
     pub(super) fn new(scope: &Scope, now: Timestamp) -> Self {
         let until = scope.period.until.min(now.plus_millis(1));
         let from = Timestamp(until.min(now).0.saturating_sub(scope.elapsed_ms));
@@ -34,7 +35,7 @@ impl Trend {
         }
     }
 
-    /// A row's id is the start of its part in milliseconds.
+    /// Builds the section. Each row's id is the start time of its sub-period, in milliseconds.
     pub(super) fn section(self) -> Section {
         let rows = self
             .0

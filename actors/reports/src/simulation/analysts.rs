@@ -1,4 +1,4 @@
-//! The image analysts of a simulated past.
+//! Simulates image analysts for the demo history.
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::command::{AllocationCommand, ClusterCommand, ExternalBody, ImageReviewCommand};
@@ -10,13 +10,13 @@ use rand_chacha::ChaCha8Rng;
 
 use super::port::{Port, Refused};
 
-/// Each with the usual seconds for an image, and the share of second readings that differ from the first.
+/// `(name, typical seconds per image, probability of disagreeing as the second reader)`.
 const ANALYSTS: [(&str, u64, f64); 3] = [
     ("image-analyst-1", 35, 0.04),
     ("image-analyst-2", 55, 0.03),
     ("image-analyst-3", 20, 0.15),
 ];
-/// What is marked where nothing is hidden.
+/// The region to mark when the image contains no hidden object.
 const MIDDLE: ImageMark = ImageMark {
     view: Modality::Radiography,
     left: 5_500,
@@ -26,7 +26,7 @@ const MIDDLE: ImageMark = ImageMark {
 };
 
 impl Port<'_> {
-    /// Settles the review that a scan has just opened, if any. The clock advances by the time that this takes.
+    /// Completes the image review opened by the latest scan, if any, and advances the clock by the viewing time.
     pub(super) fn read_image(&mut self, suspicious: bool, place: Option<ImageMark>) -> Result<(), Refused> {
         let Some(review) = self.driver.ledger.open_reviews().next().map(|open| open.review.id) else {
             return Ok(());
@@ -71,7 +71,7 @@ impl Port<'_> {
         self.review(name, ImageReviewCommand::Read { review, report, lot })
     }
 
-    /// Ends the duty of all analysts.
+    /// Takes all analysts off duty.
     pub(super) fn close_reading_room(&mut self) -> Result<(), Refused> {
         for analyst in Vec::from_iter(self.driver.ledger.duties().map(|(analyst, _)| analyst.clone())) {
             self.review("supervisor", ImageReviewCommand::EndDuty { analyst })?;

@@ -1,4 +1,4 @@
-//! What the containers of a simulated past carry.
+//! The source of manifests, finds and images for the demo history.
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::evidence::Evidence;
@@ -6,18 +6,19 @@ use portcullis_domain::examination::Find;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::Manifest;
 
-/// Goods and images for the containers of a past, which are numbered from 0. They have no effect on risks and outcomes.
+/// Supplies goods and images for the containers of a simulated history, which are numbered from 0. The cargo has no
+/// effect on risks or outcomes.
 pub trait Cargo {
-    /// What a container declares. It names no party.
+    /// Returns the container's manifest, which lists no parties.
     fn manifest(&self, container: u64) -> Manifest;
 
-    /// What an examination finds, if the container hides something.
+    /// Returns the find to record if the container carries a threat and is examined.
     fn find(&self, container: u64) -> Find;
 
-    /// The public key that its images are signed with.
+    /// Returns the public key that verifies the image signatures.
     fn scanner_key(&self) -> [u8; 32];
 
-    /// Keeps the X-ray image of the case's pass, and puts its digest, readings and findings into `evidence`. Returns the place of
-    /// the find, if the container `hides` it.
+    /// Generates and stores an X-ray image for the case's pass, and writes its digest, readings and findings to
+    /// `evidence`. If `hides` is set, the image contains the find, and its location is returned.
     fn scan(&self, container: u64, hides: bool, case: &Inspection, evidence: &mut Evidence) -> Option<ImageMark>;
 }

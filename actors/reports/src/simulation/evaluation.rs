@@ -1,4 +1,5 @@
-//! How often the reports' intervals cover the truth, and how often they find a bias that is there or one that is not.
+//! Evaluates the reports on simulated months: confidence interval coverage, and true and false positive rates of bias
+//! detection.
 
 use std::collections::BTreeSet;
 
@@ -15,18 +16,19 @@ use crate::kpi::{self, Comparison};
 use crate::source::{Error, MemorySource};
 use crate::stats::Rate;
 
-/// What to simulate.
+/// The size and seed of an evaluation run.
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
-    /// Months of each scenario.
+    /// The number of months to simulate per scenario.
     pub months: u64,
-    /// Containers in a month.
+    /// The number of containers per month.
     pub containers: u64,
     /// The seed of the first month.
     pub seed: u64,
 }
 
-/// A figure of the KPI report: its section, its row, and its true value from the month's truth and that of all months.
+/// A KPI to check: `(section id, row id, true value)`. The function takes the month's ground truth and the ground truth
+/// pooled over all months.
 type Figure = (&'static str, &'static str, fn(&Truth, &Truth) -> f64);
 
 const FIGURES: [Figure; 8] = [
@@ -34,18 +36,18 @@ const FIGURES: [Figure; 8] = [
     ("rates", "hit_rate", |_, all| all.hits.value()),
     ("rates", "false_hold_rate", |_, all| all.false_holds.value()),
     ("times", "holding_mean", |_, all| {
-        all.holding.iter().map(|one| f64::from(*one)).sum::<f64>() / all.holding.len() as f64
+        all.holding.iter().map(|seconds| f64::from(*seconds)).sum::<f64>() / all.holding.len() as f64
     }),
     ("times", "holding_p90", |_, all| {
         all.holding
             .get(all.holding.len() * 9 / 10)
-            .map_or(0.0, |one| f64::from(*one))
+            .map_or(0.0, |seconds| f64::from(*seconds))
     }),
-    ("misses", "missed", |own, _| own.missed.events as f64),
-    ("misses", "threat_rate", |own, _| {
-        own.missed.total as f64 / own.scanned.total as f64
+    ("misses", "missed", |month, _| month.missed.events as f64),
+    ("misses", "threat_rate", |month, _| {
+        month.missed.total as f64 / month.scanned.total as f64
     }),
-    ("misses", "detection_rate", |own, _| 1.0 - own.missed.value()),
+    ("misses", "detection_rate", |month, _| 1.0 - month.missed.value()),
 ];
 const BIASES: [(Option<Bias>, &str, &str); 5] = [
     (None, "none", "No bias"),
@@ -55,10 +57,10 @@ const BIASES: [(Option<Bias>, &str, &str); 5] = [
     (Some(Bias::Score), "score", "Risk score 8 points too high"),
 ];
 
-/// Runs the simulations. `progress` gets the months that are done, and their total.
+/// Runs the simulations. Calls `progress` with the number of completed months and the total.
 ///
 /// # Errors
-/// When the ledger refuses a step, which is a bug.
+/// Fails if the ledger refuses a step, which indicates a bug.
 pub fn evaluate(settings: Settings, progress: &dyn Fn(u64, u64)) -> Result<Document, Error> {
     let (done, total) = (std::cell::Cell::new(0), (2 + BIASES.len() as u64) * settings.months + 2);
     let tick = || progress(done.replace(done.get() + 1) + 1, total);
@@ -78,7 +80,8 @@ impl Settings {
     }
 }
 
-/// The results of the fast months, and the truth of those without a bias taken together.
+/// Evaluates the fast simulation, which bypasses the ledger. Also returns the pooled ground truth of the unbiased
+/// months.
 pub(super) fn without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Document, Truth), Error> {
     let first = settings.first_month();
     let months = |scenario: Scenario| {
@@ -110,7 +113,7 @@ pub(super) fn without_ledger(settings: Settings, tick: &dyn Fn()) -> Result<(Doc
         Column::new(
             "found",
             "Alarm about it",
-            "Months with a lasting disparity of the origin that the bias is against.",
+            "Months with a lasting disparity for the origin that the bias targets.",
         ),
         Column::new(
             "other",
@@ -150,7 +153,7 @@ fn table(id: &str, title: &str, label: &str, columns: Vec<Column>, rows: Vec<Row
     }
 }
 
-/// A share of months, however few they are.
+/// Converts a share of months to a cell, without requiring a minimum sample size.
 fn share(rate: Rate) -> Cell {
     match rate.total {
         0 => Cell::Empty,
@@ -171,7 +174,7 @@ fn kpi(source: &MemorySource, month: Scenario, comparison: Option<Comparison>) -
     kpi::report(source, &request, None, month.end())
 }
 
-/// Whether a month has a lasting disparity of the wronged origin, and one of another group.
+/// Returns whether a lasting disparity was detected, as `[for the biased origin, for any other group]`.
 fn named(source: &MemorySource, month: Scenario) -> Result<[bool; 2], Error> {
     let (wronged, found) = (
         Group::Origin(Country::new(BIASED_ORIGIN)),
@@ -222,7 +225,7 @@ fn coverage(id: &str, title: &str, months: &mut dyn Iterator<Item = Scenario>) -
         Column::new(
             "covered",
             "Covered",
-            "Months whose 95 % interval has the truth, of those with a number.",
+            "Months whose 95 % interval contains the true value, of those with an estimate.",
         ),
         Column::new("too_few", "Too few", "Months in which the report gave no number."),
     ];
@@ -257,7 +260,8 @@ fn through_ledger(month: Scenario, pooled: &Truth, tick: &dyn Fn()) -> Result<Se
         };
         Row::new(id, id, cells)
     };
-    // The budget scans other containers than the threshold of the fast months does, so only the times share their truth.
+    // The ledger selects scans by budget and the fast simulation by threshold, so the pooled ground truth applies to
+    // the times but not to the rates.
     let figures = FIGURES.iter().filter(|(section, ..)| *section != "rates");
     let mut rows =
         Vec::from_iter(figures.map(|(section, id, of)| row(id, report.cell(section, id, "value"), of(&truth, pooled))));

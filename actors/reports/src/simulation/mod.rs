@@ -1,6 +1,8 @@
-//! A simulated port whose truth is known, to test the reports against: `portcullis evaluate reports` and `bench report`.
+//! Simulates a port with a known ground truth, for testing the reports. Used by `portcullis evaluate reports` and
+//! `bench report`.
 //!
-//! It shows that the estimators work under its assumptions. It is no evidence about a real port.
+//! The results show that the estimators work under the simulation's assumptions. They are not evidence about a real
+//! port.
 
 mod analysts;
 mod cargo;
@@ -19,37 +21,39 @@ pub use past::{Past, write_past, write_past_with};
 pub use port::{History, Refused, Sink, write_log};
 pub use traffic::{BIASED_ORIGIN, Truth, simulate};
 
-/// Some days of a port with eight lanes, of which 5 to 8 have NQR. A tenth of the containers is scanned, and 2 % are examined at
-/// random. Risk differs by origin, goods and trader size, and without a bias nothing else does.
+/// Parameters for simulating a port with eight lanes, of which 5 to 8 have NQR. 10 % of containers are scanned, and 2 %
+/// are examined at random. Risk varies by origin, goods and trader size. Unless `bias` is set, these groups differ in
+/// nothing else.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Scenario {
     /// The random seed.
     pub seed: u64,
-    /// When containers are announced, at a steady pace.
+    /// The period over which containers are announced, at a constant rate.
     pub period: Period,
-    /// How many.
+    /// The total number of containers.
     pub containers: u64,
     /// The odds of a threat at a risk of 0 dB.
     pub threat_odds: f64,
-    /// How containers from [`BIASED_ORIGIN`] are wronged.
+    /// The bias to inject against containers from [`BIASED_ORIGIN`].
     pub bias: Option<Bias>,
 }
 
 /// An injected bias against one origin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bias {
-    /// Officers refer 10 % of its containers for a scan, whatever their risk.
+    /// Officers refer 10 % of the origin's containers for a scan, regardless of risk.
     Selection,
-    /// Its honest containers go to review after a scan five times as often.
+    /// The origin's compliant containers go to review after a scan five times as often.
     FalseHolds,
-    /// Its containers wait four hours longer for a lane.
+    /// The origin's containers wait four hours longer for a lane.
     Delay,
-    /// Its risk score is 8 dB too high.
+    /// The origin's risk scores are 8 dB too high.
     Score,
 }
 
 impl Scenario {
-    /// Thirty days from 1 March 2026 without a bias, with 1,000 containers a day of which about 2 % are threats.
+    /// Returns an unbiased scenario of 30 days from 1 March 2026, with 1,000 containers a day, of which about 2 % are
+    /// threats.
     pub fn month(seed: u64) -> Self {
         Self {
             seed,
@@ -60,7 +64,7 @@ impl Scenario {
         }
     }
 
-    /// A time by which every container is decided.
+    /// Returns a time by which every container has been decided.
     pub fn end(&self) -> Timestamp {
         self.period.until.plus_millis(DAY_MS)
     }

@@ -1,4 +1,4 @@
-//! The simulated past of a demo: a decision log that real nodes can carry on.
+//! Generates a simulated history for the demo, as a decision log that real nodes can append to.
 
 use portcullis_domain::alarm::{AlarmKey, ReviewAlarm};
 use portcullis_domain::command::{ClusterCommand, ExternalBody};
@@ -17,23 +17,23 @@ use super::{Cargo, Scenario};
 use crate::period::{DAY_MS, HOUR_MS, Period};
 
 const CONTAINERS_PER_DAY: u64 = 120;
-/// Far more threats than a real port has, so that a few thousand containers give finds.
+/// Far higher than in a real port, so that a few thousand containers are enough to produce finds.
 const THREAT_ODDS: f64 = 0.04;
-/// Every scan of the last two days has an image.
+/// Scans within this window before the end of the history get an image.
 const IMAGES_MS: u64 = 2 * DAY_MS;
 const FREE_PERCENT: u8 = 10;
 const BY: &str = "simulated-history";
 
-/// Some simulated days that end when a demo begins.
+/// Parameters of the simulated history that precedes a demo.
 #[derive(Clone)]
 pub struct Past {
     /// The random seed.
     pub seed: u64,
-    /// The days.
+    /// The period to simulate.
     pub period: Period,
     /// The key of the random draw.
     pub key: SecretKey,
-    /// The id of the personal record that has that key.
+    /// The id of the record that holds `key` in the personal data store.
     pub key_record: Digest,
 }
 
@@ -43,19 +43,20 @@ impl std::fmt::Debug for Past {
     }
 }
 
-/// Hands each leaf to `write`, in order. The ledger that it returns has no open inspection, no lane and no reading, the first
-/// policy, and the newest cluster version.
+/// Simulates the history and passes each leaf to `write`, in order. The returned ledger has the initial policy and the
+/// newest cluster version, and no open inspections, lanes or readings.
 ///
 /// # Errors
-/// When the ledger refuses a step, or `write` fails.
+/// Fails if the ledger refuses a step or `write` fails.
 pub fn write_past(past: Past, cluster: ClusterId, write: &mut Sink<'_>) -> Result<Ledger, Refused> {
     write_past_with(past, cluster, None, write)
 }
 
-/// The same with real goods. Finds and the latest scans then have images, which the caller has to store.
+/// Like `write_demo_history`, but takes realistic goods from `cargo`. Finds and recent scans then have images, which
+/// the caller must store.
 ///
 /// # Errors
-/// As there.
+/// Fails if the ledger refuses a step or `write` fails.
 pub fn write_past_with(
     past: Past,
     cluster: ClusterId,
@@ -96,7 +97,7 @@ pub fn write_past_with(
     let policy = Policy::first().into();
     closing.push(ExternalBody::AdoptPolicy { policy, reason });
     closing.into_iter().try_for_each(|body| port.external(BY, body))?;
-    // That policy has no image read.
+    // The initial policy has no image review, so adopting it raises an alarm.
     let (alarm, reason) = (
         AlarmKey::ImageReview(ReviewAlarm::Lowered),
         "the demo sets its own policy".to_owned(),
@@ -105,7 +106,7 @@ pub fn write_past_with(
     Ok(port.driver.ledger)
 }
 
-/// Has every scan read, and a third of them twice.
+/// Adopts a policy under which analysts read every scan, and a third of the scans twice.
 fn open_reading_room(port: &mut Port<'_>) -> Result<(), Refused> {
     port.external(
         BY,
@@ -126,14 +127,16 @@ fn open_reading_room(port: &mut Port<'_>) -> Result<(), Refused> {
     port.external(BY, ExternalBody::AdoptPolicy { policy, reason })
 }
 
-/// When a container has left at the latest. The readings of a seized one can be deleted only a day after that.
+/// Returns an upper bound on the container's departure time. Adds a day for threats, because a seized container's
+/// readings cannot be deleted sooner.
 fn latest_end(one: &Container) -> Timestamp {
     let steps = one.wait_ms + one.pass_ms + one.review_ms + one.examine_ms;
     let margin = HOUR_MS / 4 + if one.threat { DAY_MS } else { 0 };
     one.announced_at.plus_millis(steps + margin)
 }
 
-/// Most scans have no raw readings, so the log must say that they are gone. Otherwise the nodes would report them as lost.
+/// Logs the deletion of raw readings that were never generated (those of most scans). Otherwise the nodes would report
+/// them as lost.
 fn delete_readings(port: &mut Port<'_>) -> Result<(), Refused> {
     let usual = port.driver.ledger.retention().0;
     let at_once = Retention {
@@ -202,7 +205,7 @@ mod tests {
         let settled = leaves.iter().filter(|leaf| leaf.event.kind() == "image_review_settled");
         assert_eq!((settled.count(), ledger.duties().count()), (recorded.len(), 0));
         for row in crate::source::MemorySource::of_log(leaves).rows.values() {
-            // Waiting for an analyst is no stop.
+            // Waiting for an analyst does not set `stopped_at`.
             assert_eq!(row.timeline.stopped_at.is_some(), !row.rulings.is_empty(), "{row:?}");
         }
         assert_eq!(

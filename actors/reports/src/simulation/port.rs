@@ -1,4 +1,5 @@
-//! Takes the containers of a scenario through the real ledger, with its budget and verifiable draw, as honest actors would.
+//! Runs a scenario's containers through the real ledger, including the scan budget and verifiable draw, by sending the
+//! commands that correct actors would send.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,38 +25,39 @@ use super::traffic::{
 use super::{Cargo, Scenario};
 
 const TERMINAL: &str = "T1";
-/// The weight of an image for each tier, in milli-decibans. They are so far apart that the manifest's risk changes no tier.
+/// The evidence weight of an image for each tier, in milli-decibans. The values are far enough apart that manifest risk
+/// never changes the tier.
 const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
 
 /// The ledger refused a step of the simulation, which is a bug, or a leaf could not be written.
 #[derive(Debug, thiserror::Error)]
-#[error("the simulated port cannot go on: {0}")]
+#[error("the simulated port cannot continue: {0}")]
 pub struct Refused(String);
 
-/// The end of a simulated log.
+/// The final state of a simulation.
 #[derive(Debug)]
 pub struct History {
-    /// The ledger of a cluster whose only node is 1.
+    /// The ledger of a single-node cluster with node id 1.
     pub ledger: Ledger,
-    /// What really happened.
+    /// The ground truth.
     pub truth: Truth,
 }
 
 pub(super) struct Port<'a> {
     pub(super) driver: LedgerDriver,
     key: SecretKey,
-    /// The inspections whose readings do not exist, with what became of them.
+    /// Scanned inspections for which no raw readings were generated, with their outcome.
     pub(super) scanned: Vec<(Fate, InspectionNo)>,
-    /// The goods, and the time from which every scan has an image. Finds always have one.
+    /// The cargo generator, and the time from which scans get an image. Scans that lead to a find always get one.
     pub(super) cargo: Option<(&'a dyn Cargo, Timestamp)>,
     with_image: BTreeSet<InspectionNo>,
-    /// From when on each lane is free.
+    /// The time at which each lane becomes free.
     free_at: BTreeMap<LaneId, Timestamp>,
     truth: Truth,
     write: &'a mut Sink<'a>,
 }
 
-/// Takes each leaf of a log. An error ends the simulation.
+/// A callback that receives each encoded leaf of the log. Returning an error stops the simulation.
 pub type Sink<'a> = dyn FnMut(Vec<u8>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
 
 impl From<InvalidId> for Refused {
@@ -64,10 +66,10 @@ impl From<InvalidId> for Refused {
     }
 }
 
-/// Hands each leaf of the scenario's decision log to `write`, in order.
+/// Simulates `scenario` and passes each leaf of the decision log to `write`, in order.
 ///
 /// # Errors
-/// When the ledger refuses a step, or `write` fails.
+/// Fails if the ledger refuses a step or `write` fails.
 pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -> Result<History, Refused> {
     let key = SecretKey(Digest::of(&scenario.seed.to_be_bytes()).0);
     let commitment = Digest::of(&key.0);
@@ -108,7 +110,8 @@ fn sensors(lane: LaneId) -> &'static [Modality] {
     &[Modality::Radiography, Modality::Nqr][..1 + usize::from(has_nqr(lane))]
 }
 
-/// A number of the owner SIM with its ISO 6346 check digit. It recurs after a million containers.
+/// Returns a container number with owner code SIM and an ISO 6346 check digit. Numbers repeat after a million
+/// containers.
 fn equipment(number: u64) -> Result<EquipmentId, InvalidId> {
     let serial = format!("{:06}", number % 1_000_000);
     let values = [30, 19, 24, 32]
@@ -132,7 +135,7 @@ impl<'a> Port<'a> {
         }
     }
 
-    /// Takes containers from their announcement to their departure.
+    /// Simulates each container from announcement to departure.
     pub(super) fn run(&mut self, containers: impl Iterator<Item = Container>) -> Result<(), Refused> {
         let mut coming = containers.peekable();
         let mut waiting = BTreeMap::<(Timestamp, u64), Container>::new();
@@ -150,7 +153,7 @@ impl<'a> Port<'a> {
         }
     }
 
-    /// `secret` is the commitment to the key of the random draw.
+    /// Bootstraps the cluster with its lanes, policy and draw key. `key_commitment` is the commitment to that key.
     pub(super) fn found(
         &mut self,
         cluster: ClusterId,
@@ -175,7 +178,8 @@ impl<'a> Port<'a> {
         self.drive(|driver| driver.set_draw_key(&key, secret))
     }
 
-    /// Does all that is due for a container now. Returns the milliseconds until its next step, or none once it has left.
+    /// Advances a container by one step. Returns the delay until its next step in milliseconds, or `None` once it has
+    /// departed.
     fn step(&mut self, container: &Container) -> Result<Option<u64>, Refused> {
         let equipment = equipment(container.number)?;
         let case = |port: &Self| {
@@ -255,7 +259,7 @@ impl<'a> Port<'a> {
         self.external("terminal", ExternalBody::Announce(announcement))
     }
 
-    /// Weighs the manifest, and selects.
+    /// Submits the manifest's risk evidence and runs selection.
     fn select(&mut self, container: &Container, inspection: InspectionNo) -> Result<(), Refused> {
         let inputs = Inputs {
             history: policy::History {
@@ -285,12 +289,12 @@ impl<'a> Port<'a> {
         };
         let mut evidence: Vec<_> = sensors(lane).iter().map(read).collect();
         let (is_found, mut place) = (container.threat && is_opened(container, case), None);
-        // Cleared scans are used for practice, so a missed threat has no image.
+        // Cleared scans are reused as practice images, so do not generate an image for a missed threat.
         if let Some((cargo, _)) = self
             .cargo
             .filter(|(_, from)| is_found || (self.driver.now >= *from && !container.threat))
         {
-            // The other sensors have no readings to keep.
+            // Only the X-ray has raw readings to store.
             evidence.truncate(1);
             place = cargo.scan(container.number, is_found, case, &mut evidence[0]);
             self.with_image.insert(inspection);

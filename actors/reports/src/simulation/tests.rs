@@ -52,7 +52,7 @@ fn intervals_cover_the_truth_and_only_months_with_a_bias_raise_the_alarm() {
     for section in &document.sections[..2] {
         for row in section.rows.iter().filter(|row| row.cells[2] != Cell::Empty) {
             let covered = measure(&document, &section.id, &row.id, "covered");
-            // Five misses in 20 have a probability of 0.3 %.
+            // A 95 % interval misses in five or more of 20 months with a probability of 0.3 %.
             assert!(covered.total.unwrap() - covered.events.unwrap() <= 4, "{row:?}");
         }
     }
@@ -102,7 +102,7 @@ fn the_log_of_the_real_ledger_gives_the_true_counts_and_times() {
     assert_eq!(measure(&document, "sources", "terminal", "any").events, Some(0));
 }
 
-/// The heading, origin and label of each of the public declarations in a file.
+/// Loads `(HS heading, origin, fraud label)` for each declaration in a file of the public data set.
 fn declarations(name: &str) -> Option<Vec<(u16, Option<Country>, bool)>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA");
     let Some(text) = root.and_then(|root| std::fs::read_to_string(Path::new(&root).join("customs").join(name)).ok())
@@ -117,7 +117,8 @@ fn declarations(name: &str) -> Option<Vec<(u16, Option<Country>, bool)>> {
     )
 }
 
-/// Examines the declarations of a later quarter whose heading had much fraud in the year before, and one in fifty of the others.
+/// Simulates a quarter in which customs examines all declarations under headings with a high fraud rate in the previous
+/// year, and one in fifty of the rest.
 #[test]
 fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_labels() {
     let (Some(year), Some(quarter)) = (
@@ -218,7 +219,7 @@ fn on_public_declarations_the_estimates_are_those_of_fairlearn_and_cover_the_lab
     };
     let biased = port(0, &|number, origin| origin == Country::new("JP") && number % 5 == 0);
     assert_eq!(lasting(&fair), [""; 0]);
-    // 44 % of chapter 33 comes from there, so the bias reaches it too.
+    // 44 % of the goods in HS chapter 33 come from JP, so the bias affects that chapter too.
     assert_eq!(lasting(&biased), ["origin JP (selected)", "goods 33 (selected)"]);
 }
 

@@ -1,4 +1,4 @@
-//! The containers of a scenario, what becomes of each, and their fact rows without a ledger.
+//! Generates a scenario's containers and their outcomes, and builds fact rows from them without running a ledger.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::{InspectionNo, LaneId, Principal, Timestamp};
@@ -14,9 +14,9 @@ use crate::period::HOUR_MS;
 use crate::source::MemorySource;
 use crate::stats::Rate;
 
-/// The origin that a [`Bias`] wrongs. The codes from XA to XZ belong to no country.
+/// The origin targeted by a [`Bias`]. The codes XA to XZ are not assigned to any country.
 pub const BIASED_ORIGIN: &str = "XD";
-/// Each origin with its share in percent and its risk in milli-decibans.
+/// `(origin, share of traffic in percent, risk in milli-decibans)`.
 const ORIGINS: [(&str, u32, i32); 12] = [
     ("XA", 30, -500),
     ("XB", 18, -2000),
@@ -35,16 +35,16 @@ const HEADINGS: [u16; 13] = [
     8471, 8517, 3926, 9403, 7308, 8708, 4011, 6109, 901, 9503, 803, 2208, 2402,
 ];
 pub(super) const LANES: u32 = 8;
-/// The lanes of a demo's past have numbers above this, apart from those of the demo.
+/// Added to lane numbers in the demo history so that they do not collide with the demo's live lanes.
 pub(super) const PAST_LANES: u32 = 900;
 pub(super) const RANDOM_SCAN_PPM: u32 = 10_000;
 pub(super) const RANDOM_EXAMINATION_PPM: u32 = 20_000;
-/// About 7 % of the risks are above this.
+/// About 7 % of containers have a higher risk score.
 const SCAN_FROM: i32 = 5800;
 pub(super) const RISK_LIMIT: i32 = 14_000;
 pub(super) const EXAMINATION_MINUTES: u32 = 90;
 
-/// A container with all that would happen to it, whether or not it is selected.
+/// A simulated container. All its random outcomes are drawn up front, whether or not it is later selected.
 #[derive(Debug, Clone)]
 pub(super) struct Container {
     pub(super) number: u64,
@@ -54,40 +54,41 @@ pub(super) struct Container {
     pub(super) visits: u32,
     pub(super) risk: i32,
     pub(super) threat: bool,
-    /// An officer refers it for a scan if it is released on documents.
+    /// Whether an officer refers the container for a scan after a release on documents.
     pub(super) referred: bool,
     pub(super) lane: LaneId,
     pub(super) tier: Tier,
-    /// The officer holds it after a review, or leaves a hold in place.
+    /// Whether the officer has the container opened, by holding it after a review or leaving a hold in place.
     pub(super) opened: bool,
     pub(super) officer: &'static str,
     pub(super) wait_ms: u64,
     pub(super) pass_ms: u64,
     pub(super) review_ms: u64,
     pub(super) examine_ms: u64,
-    /// Its draw, where no ledger makes one.
+    /// Replaces the ledger's random draw in the fast simulation.
     lot: u32,
 }
 
-/// What really happened, counted without the code of the reports.
+/// The ground truth of a simulation, counted independently of the report code.
 #[derive(Debug, Clone, Default)]
 pub struct Truth {
-    /// Scanned containers among all.
+    /// The share of containers that were scanned.
     pub scanned: Rate,
-    /// Threats among the examined containers.
+    /// The share of examined containers that were threats.
     pub hits: Rate,
-    /// Containers whose evidence stopped them, among the released ones.
+    /// The share of released containers that had been stopped because of their evidence.
     pub false_holds: Rate,
-    /// Threats that were never examined, among all threats.
+    /// The share of threats that were never examined.
     pub missed: Rate,
-    /// The same for the threats that were scanned on the lanes with NQR, and on the others.
+    /// Like `missed`, but for scanned threats only, as `[lanes with NQR, other lanes]`.
     pub missed_by_scan: [Rate; 2],
-    /// The seconds from the first stop to the release.
+    /// The time from first stop to release for each stopped container, in seconds.
     pub holding: Vec<f32>,
 }
 
 impl Container {
-    /// With its selection: whether it is reviewed first, and whether it is examined.
+    /// Returns `(reviewed, examined)`, given whether the container was scanned and whether it was drawn for
+    /// examination.
     fn course(&self, scanned: bool, drawn: bool) -> (bool, bool) {
         let stopped = scanned && self.tier > Tier::Release;
         (
@@ -126,7 +127,7 @@ pub(super) fn has_nqr(lane: LaneId) -> bool {
     lane.0 % PAST_LANES > LANES / 2
 }
 
-/// The containers in the order of their announcements.
+/// Generates the containers in announcement order.
 pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> {
     let mut random = ChaCha8Rng::seed_from_u64(scenario.seed);
     let step = scenario.period.millis() / scenario.containers.max(1);
@@ -190,8 +191,8 @@ pub(super) fn containers(scenario: Scenario) -> impl Iterator<Item = Container> 
     })
 }
 
-/// The fact rows of a scenario, a thousand times faster than through the ledger. A fixed threshold stands for the budget, and
-/// lanes have no queues and no events.
+/// Generates a scenario's fact rows directly, which is a thousand times faster than running the ledger. A fixed
+/// threshold replaces the scan budget, and lanes have no queues or events.
 pub fn simulate(scenario: Scenario) -> (MemorySource, Truth) {
     let (mut source, mut truth) = (MemorySource::default(), Truth::default());
     source.extend(containers(scenario).filter_map(|container| {

@@ -1,8 +1,8 @@
-//! The distribution functions behind the intervals.
+//! Distribution and quantile functions used to compute confidence intervals.
 
 use libm::{erfc, exp, lgamma, log, log1p, sqrt};
 
-/// The `x` between `low` and `high` at which an increasing function reaches `target`.
+/// Finds by bisection the `x` between `low` and `high` at which an increasing function equals `target`.
 fn solve(target: f64, (mut low, mut high): (f64, f64), function: impl Fn(f64) -> f64) -> f64 {
     for _ in 0..44 {
         let middle = f64::midpoint(low, high);
@@ -11,12 +11,12 @@ fn solve(target: f64, (mut low, mut high): (f64, f64), function: impl Fn(f64) ->
     f64::midpoint(low, high)
 }
 
-/// The value that a standard normal variable exceeds with probability `tail`.
+/// Returns the value that a standard normal variable exceeds with probability `tail`.
 pub fn normal_upper(tail: f64) -> f64 {
     -solve(tail, (-40.0, 40.0), |x| erfc(-x / std::f64::consts::SQRT_2) / 2.0)
 }
 
-/// The distribution function of Beta(a, b), by its continued fraction (DLMF 8.17.22) with Lentz's method.
+/// Computes the CDF of Beta(a, b) from its continued fraction (DLMF 8.17.22), using Lentz's method.
 pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
         return x.clamp(0.0, 1.0);
@@ -44,12 +44,12 @@ pub fn beta_cdf(a: f64, b: f64, x: f64) -> f64 {
     if mirrored { 1.0 - part } else { part }
 }
 
-/// The quantile of Beta(a, b).
+/// Returns a quantile of Beta(a, b).
 pub fn beta_quantile(a: f64, b: f64, probability: f64) -> f64 {
     solve(probability, (0.0, 1.0), |x| beta_cdf(a, b, x))
 }
 
-/// The quantile of a gamma distribution with scale 1, by the series of its distribution function (DLMF 8.7.1).
+/// Returns a quantile of the gamma distribution with scale 1, using the series expansion of its CDF (DLMF 8.7.1).
 pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
     let reach = 10.0 * sqrt(shape) + 40.0;
     solve(probability, ((shape - reach).max(0.0), shape + reach), |x| {
@@ -63,12 +63,13 @@ pub fn gamma_quantile(shape: f64, probability: f64) -> f64 {
     })
 }
 
-/// The value that Student's t exceeds with probability `tail`, which is below one half.
+/// Returns the value that Student's t exceeds with probability `tail`, which must be below 0.5.
 pub fn student_upper(degrees: f64, tail: f64) -> f64 {
     sqrt(degrees * (1.0 / beta_quantile(degrees / 2.0, 0.5, 2.0 * tail) - 1.0))
 }
 
-/// The probability of at least `events` in `trials`, each with probability `rate`: the p-value of an exact one-sided test.
+/// Returns the probability of at least `events` successes in `trials` trials with success probability `rate`. This is
+/// the p-value of an exact one-sided test.
 pub fn binomial_tail(events: u64, trials: u64, rate: f64) -> f64 {
     match events {
         0 => 1.0,

@@ -1,4 +1,4 @@
-//! The expected values are those of SciPy and statsmodels.
+//! Expected values were computed with SciPy and statsmodels.
 
 use proptest::prelude::*;
 

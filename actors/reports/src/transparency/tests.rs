@@ -13,7 +13,7 @@ fn year() -> Period {
     }
 }
 
-/// From January to the middle of May.
+/// Simulates traffic from January to mid-May.
 fn port() -> MemorySource {
     let period = Period {
         from: day(1, 1),

@@ -1,10 +1,10 @@
-//! The canonical bytes of conditions.
+//! Tests the canonical binary encoding of conditions.
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::targeting::{Condition, ENCODED_MAX, Expr, InvalidCondition};
 use portcullis_rules::compile;
 
-/// Uses every kind of node.
+/// A rule that uses every kind of expression node.
 pub(crate) const EVERY_NODE: &str = "goods.all(g, !has(g.origin) || g.origin in ['B', 'A']) && size(goods) in [2] \
                                      && size(seals) < 3 && 'S' in seals && 'MASS_ZERO' in findings && true";
 

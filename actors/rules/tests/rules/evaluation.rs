@@ -1,4 +1,4 @@
-//! What rules evaluate to.
+//! Tests the evaluation of compiled rules.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::inspection::Inspection;

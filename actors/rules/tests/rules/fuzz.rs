@@ -12,7 +12,7 @@ const PIECES: &str = "( ) [ ] () [] , . ! - + * / % && || == != < >= in ' \" \\ 
                       1e9 1.5 9223372036854775808 r b '' 'a' 'ä' true null if goods seals findings container g \
                       .exists(g, .all( .map(g,g) has( size( .size() .lowerAscii() .contains( g.origin container.gross_kg";
 
-/// Xorshift: the same sequence everywhere.
+/// A xorshift generator, which produces the same sequence on every platform.
 struct Random(u64);
 
 impl Random {

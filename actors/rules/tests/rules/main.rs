@@ -1,5 +1,5 @@
-//! The rule language from source text to result, including the domain's evaluator and encoding.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! End-to-end tests of the rule language, including the domain crate's evaluator and encoding.
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod encoding;
 mod errors;

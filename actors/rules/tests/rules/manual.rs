@@ -1,4 +1,4 @@
-//! `docs/reference/rule-language.md` agrees with the code.
+//! Checks that `docs/reference/rule-language.md` matches the code.
 
 use portcullis_domain::targeting::{DEPTH_MAX, ENCODED_MAX, STEPS_MAX};
 use portcullis_rules::{BRACKETS_MAX, SOURCE_MAX, compile};

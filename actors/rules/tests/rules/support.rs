@@ -43,7 +43,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
     }
 }
 
-/// Declares every field, except that the second goods item has only a commodity code.
+/// Returns an inspection with every field set, except that the second goods item has only a commodity code.
 pub(crate) fn batteries() -> Inspection {
     let complete = GoodsItem {
         sequence: 1,

@@ -8,7 +8,8 @@ use super::*;
 
 const OWN: &str = "MSKU1234565";
 
-/// The findings and the weight for undeclared goods. `tonnes` has the declared goods of each 20-foot container, the subject first.
+/// Returns the finding codes and the evidence weight for undeclared goods. `tonnes` lists the declared cargo mass of
+/// each 20-foot container, starting with the subject.
 fn judge(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
     let manifests = Vec::from_iter(tonnes.iter().map(|tonnes| {
         tonnes.map(|tonnes| Manifest {

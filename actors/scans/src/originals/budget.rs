@@ -1,4 +1,4 @@
-//! Bounds the time and memory that the images of one record take.
+//! Limits the time and memory spent decoding the images of one record.
 
 use crate::scan_file::dimensions;
 
@@ -12,10 +12,11 @@ pub struct DecodeBudget {
 }
 
 impl DecodeBudget {
-    /// Reserves the pixels that the file's header states. A file without a valid header is free, because decoding it fails at once.
+    /// Charges the pixel count in the file's header to the budget. A file without a valid header costs nothing, because
+    /// decoding it fails immediately.
     ///
     /// # Errors
-    /// If the file does not fit into the rest of the budget, and must not be decoded.
+    /// Fails if the file exceeds the remaining budget. The caller must then not decode it.
     pub fn charge(&mut self, file: &[u8]) -> Result<(), String> {
         let pixels = dimensions(file).map_or(0, |(width, height)| u64::from(width) * u64::from(height));
         if self.pixels_used + pixels > RECORD_PIXELS_MAX {

@@ -1,8 +1,9 @@
-//! Computes the readings of an image again from its original files.
+//! Recomputes an image's readings from its original files.
 //!
-//! A recipe holds everything that the detectors contributed, and the text of the findings, so both may change between releases.
-//! Decoding and cutting may not: stored recipes must keep giving the same bytes. To change either, add a decoder version and keep the
-//! old code for old recipes. Golden tests pin the output.
+//! A recipe stores the detectors' outputs and the text of the findings, so the code that produces those may change
+//! between releases. Decoding and splitting into strips must not change, because stored recipes must keep producing the
+//! same bytes. To change either, add a decoder version and keep the old code for old recipes. Golden tests pin the
+//! output.
 
 use std::ops::Range;
 
@@ -16,16 +17,16 @@ use crate::trailer;
 
 const DECODER_VERSION: u8 = 1;
 
-/// Where the readings of an image came from.
+/// The inputs needed to recompute an image's readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Derivation {
-    /// The positions in the record of the files to pass to [`ImageRecipe::derive`].
+    /// Indices in the record of the files to pass to [`ImageRecipe::derive`].
     pub files: Vec<usize>,
-    /// How they were read.
+    /// The parameters used to decode those files.
     pub recipe: ImageRecipe,
 }
 
-/// Everything besides the files that the readings of an image depend on.
+/// The parameters that, together with the files, determine an image's readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageRecipe {
     endpoint_kev: Option<u32>,
@@ -50,7 +51,7 @@ impl ImageRecipe {
     /// Decodes the files and returns the readings, without locating the container.
     ///
     /// # Errors
-    /// If the files are not one image, optionally followed by a low-energy image of the same size.
+    /// Fails unless `files` is one image, optionally followed by a low-energy image of the same size.
     pub fn derive(&self, files: &[&[u8]]) -> Result<Vec<ReadingContent>, ScanError> {
         let (high, low) = match files {
             [file] => read_energies(file, self.low_endpoint_kev, Scan::read)?,

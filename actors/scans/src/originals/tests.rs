@@ -21,7 +21,7 @@ fn sample(name: &str) -> Vec<u8> {
     .unwrap()
 }
 
-/// The real scans of a set, or of all sets, in the order of their labels.
+/// Loads the real scans in `set` (all sets if empty), in the order of `labels.csv`.
 fn real(set: &str) -> Option<Vec<Vec<u8>>> {
     let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
     let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {
@@ -50,7 +50,7 @@ fn of_images(images: &[&[u8]], setup: Setup) -> Originals {
     )
 }
 
-/// What the files say about the container at a position, given whether each container is declared empty.
+/// Returns the evidence for the container at `position`. `empty[i]` is whether container `i` is declared empty.
 fn measure(originals: &Originals, empty: &[bool], position: usize) -> Vec<Measured> {
     with_subject(empty, position, "", |subject| originals.measure(subject))
 }
@@ -158,7 +158,7 @@ fn a_truncated_image_is_reported_and_the_portal_record_beside_it_still_counts() 
     assert_eq!(image.evidence.total().unwrap().ability, Ability::Shielded);
 }
 
-/// An uncompressed 8-bit TIFF file with these pages.
+/// Builds an uncompressed 8-bit TIFF file from `pages`.
 fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
     let (mut bytes, mut link) = (b"II*\0\0\0\0\0".to_vec(), 4);
     for page in pages {
@@ -325,7 +325,8 @@ fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_s
     }
 }
 
-/// Asserts that each container's stored recipe gives the readings that were judged. Returns the last one's files and readings.
+/// Asserts that each container's stored recipe reproduces the analysed readings. Returns the file indices and readings
+/// of the last container.
 fn assert_derivable(
     files: &[(FileKind, &[u8])],
     setup: Setup,
@@ -412,7 +413,7 @@ fn the_jpeg_decoder_gives_the_pinned_pixels() {
     );
 }
 
-/// Unlike the sample, these have three components.
+/// Unlike the greyscale sample, these JPEG files have three colour components.
 #[test]
 fn real_scans_decode_to_the_pinned_pixels() {
     let Some(scans) = real("") else { return };

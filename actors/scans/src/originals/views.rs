@@ -1,4 +1,5 @@
-//! Tells further X-ray views from photos and previews, among the pictures that a record does not name as images.
+//! Distinguishes additional X-ray views from photos and previews, for pictures that the record does not label as X-ray
+//! images.
 
 use std::cell::OnceCell;
 use std::cmp::Reverse;
@@ -12,7 +13,7 @@ use crate::scan_file::{OutlineCache, Scan, ScanError, dimensions};
 const CAMERA_ASPECTS: [(u32, u32); 5] = [(4, 3), (16, 9), (16, 10), (3, 2), (5, 4)];
 /// Cameras do not write these formats.
 const SCANNER_EXTENSIONS: [&str; 3] = [".tif", ".tiff", ".pgm"];
-/// They also mark overlays, such as the `IDS_rt.png` of Smiths scanners.
+/// File name fragments that indicate a preview or an overlay, such as the `IDS_rt.png` of Smiths scanners.
 const PREVIEW_WORDS: [&str; 7] = ["_rt.", "icon", "mask", "overlay", "preview", "stamp", "thumb"];
 /// Smaller pictures are icons or number plates.
 const VIEW_ROWS_MIN: u32 = 128;
@@ -21,8 +22,8 @@ const GRID: usize = 16;
 /// The largest mean difference in transmission between an image and its preview.
 const PREVIEW_DIFFERENCE_MAX: f64 = 0.02;
 
-/// Reclassifies the photos that are X-ray views, among files by name, kind and source. If no file is an image yet, it does so only
-/// if the record `expects_image`.
+/// Reclassifies photos that are really X-ray views as images. Each entry of `files` is `(name, kind, source)`. Does
+/// nothing if there is no image yet and `expects_image` is false.
 pub fn find_views<T, B: AsRef<[u8]>>(
     files: &mut [(String, FileKind, T)],
     expects_image: bool,
@@ -45,7 +46,7 @@ pub fn find_views<T, B: AsRef<[u8]>>(
             .copied()
             .find(|at| expects_image && is_view(&mut finder, &files[*at]))
     };
-    // No other picture may stand in for a named image that is missing.
+    // If the labelled image is missing, do not substitute another picture.
     let Some((main_at, main)) = named.or_else(inferred).and_then(|at| Some((at, read(&files[at].2)?))) else {
         return;
     };
@@ -55,7 +56,7 @@ pub fn find_views<T, B: AsRef<[u8]>>(
             files[at].1 = FileKind::Image;
         }
     }
-    // The main image has to be the first.
+    // Move the main image ahead of the other views.
     files[first_photo.min(main_at)..=main_at].rotate_right(1);
 }
 
@@ -69,7 +70,8 @@ pub struct ViewFinder<'a> {
 }
 
 impl<'a> ViewFinder<'a> {
-    /// `main` is the file of the main image, which may be damaged. It is empty if none is known.
+    /// Creates a finder from the main image file, which may be damaged. Pass an empty slice if the main image is
+    /// unknown.
     pub fn new(main: &'a [u8]) -> Self {
         Self {
             main,
@@ -79,7 +81,7 @@ impl<'a> ViewFinder<'a> {
         }
     }
 
-    /// Whether a picture has to be analysed as an X-ray image.
+    /// Returns whether the picture should be analysed as an X-ray image.
     pub fn is_view(&mut self, name: &str, file: &[u8]) -> bool {
         let name = name.to_ascii_lowercase();
         let is_named_preview = PREVIEW_WORDS.iter().any(|word| name.contains(word));
@@ -90,7 +92,7 @@ impl<'a> ViewFinder<'a> {
         };
         let has_camera_aspect = CAMERA_ASPECTS.iter().any(|(x, y)| width * y == height * x);
         let (main_width, main_height) = self.main_size;
-        // One detector array gives the same rows, and one pass the same columns.
+        // Views from the same detector array have the same height, and views from the same pass have the same width.
         let shares_side = !has_camera_aspect && (height == main_height || width == main_width);
         let is_excluded = is_named_preview || has_camera_aspect || height < VIEW_ROWS_MIN;
         if file == self.main || (is_excluded && !shares_side && (width, height) != self.main_size) {
@@ -101,7 +103,8 @@ impl<'a> ViewFinder<'a> {
         }
         match Scan::salvage(file) {
             Err(ScanError::FalseColour) => false,
-            // An overlay cannot qualify, and would keep every record of its scanner from counting.
+            // An overlay never passes the quality checks, so treating it as a view would make every record from that
+            // scanner inconclusive.
             Err(_) if is_named_preview => false,
             Err(_) => shares_side || is_scanner_file,
             Ok(scan) if is_scanner_file && scan.defect.is_some() => true,
@@ -127,7 +130,8 @@ impl<'a> ViewFinder<'a> {
     }
 }
 
-/// A photo may have a white sky, but its ground is not as bright.
+/// Returns whether the picture shows a vehicle surrounded by bright air. A photo may have a white sky, but its ground
+/// is darker.
 fn shows_vehicle_in_air(scan: &Scan) -> bool {
     let air_share = |pixels: &[u16]| {
         let air = pixels.iter().filter(|pixel| **pixel > TRANSMISSION_FULL / 10 * 9);

@@ -1,7 +1,7 @@
-//! The noise and the grey levels of a scan, measured in the scan itself.
+//! Estimates a scan's noise and quantisation from its own pixels.
 //!
-//! Multiplying a pixel shrinks its noise with it, while a detector's noise shrinks more slowly, and an 8-bit image has no values
-//! between its levels. A classifier would learn either difference in place of the object.
+//! Multiplying a pixel scales its noise proportionally, whereas real detector noise falls more slowly. It also produces
+//! values between the grey levels of an 8-bit image. A classifier would learn either artefact instead of the object.
 
 use portcullis_domain::reading::ImageStrip;
 
@@ -10,20 +10,21 @@ use crate::noise::Noise;
 
 /// Noise is measured for each power of two of the signal.
 const OCTAVES: usize = 17;
-/// The fewest and the most groups of pixels that it is measured in, for each octave.
+/// The minimum and the target number of 2x2 pixel blocks sampled per octave.
 const GROUPS: (usize, usize) = (30, 2_000);
-/// The largest differences are edges. The rest, this share, has the second share of the variance of normal noise.
+/// The largest differences are edges and are trimmed. This is
+/// `(fraction of samples retained, their variance relative to untrimmed normal noise)`.
 const TRIMMED: (f64, f64) = (0.8, 0.438);
-/// An image with no more distinct values was rounded to 8 bits.
+/// An image with at most this many distinct values is assumed to be quantised to 8 bits.
 const LEVELS: usize = 256;
-/// A signal below this is taken for black, in a 16-bit image.
+/// In a 16-bit image, a signal below this value is treated as black.
 const BLACK: f64 = 24.0;
 
-/// Noise and grey levels of one energy.
+/// The noise and quantisation of a scan at one beam energy.
 pub(super) struct Grain {
-    /// Distance of two grey levels, in pixel values.
+    /// The spacing between adjacent grey levels, in pixel values.
     step: f64,
-    /// Variance of a pixel, by the octave of its signal.
+    /// The pixel variance for each octave of the signal.
     variances: [f64; OCTAVES],
 }
 
@@ -51,8 +52,8 @@ impl Grain {
             let kept = &squares[..(TRIMMED.0 * squares.len() as f64) as usize];
             (squares.len() >= GROUPS.0).then(|| kept.iter().sum::<f64>() / kept.len() as f64 / TRIMMED.1)
         });
-        // Noise grows with the signal, so whatever exceeds that of a brighter octave is texture. Below the darkest octave that
-        // was measured, it is photon noise.
+        // Noise grows with the signal, so variance above that of a brighter octave is texture and is capped. Below the
+        // darkest measured octave, extrapolate assuming photon noise.
         let mut variances = [0.0; OCTAVES];
         let mut brighter: Option<f64> = None;
         for (variance, measured) in variances.iter_mut().zip(measured).rev() {
@@ -69,7 +70,8 @@ impl Grain {
         }
     }
 
-    /// The pixel behind an object that lets a share through.
+    /// Returns the value of `pixel` behind an object with the given `transmission`, with realistic noise and
+    /// quantisation.
     pub(super) fn attenuate(&self, pixel: u16, dark: f64, share: f64, noise: &mut Noise) -> u16 {
         let signal = f64::from(pixel) - dark;
         let has = share * share * self.variances[octave(signal)] + self.step * self.step / 12.0;
@@ -83,7 +85,8 @@ impl Grain {
         (f64::from(level) * self.step + 0.5) as u16
     }
 
-    /// Natural logarithm of the ratio of two signals, as far as grey levels near black tell it.
+    /// Returns the natural logarithm of the ratio of two signals, damped near black, where the grey levels cannot
+    /// resolve it.
     pub(super) fn log_ratio(&self, before: u16, after: u16, dark: f64) -> f64 {
         let visible = |pixel: u16| (f64::from(pixel) - dark).max(0.0) + BLACK.max(2.0 * self.step);
         libm::log(visible(before) / visible(after))
@@ -94,7 +97,7 @@ fn octave(signal: f64) -> usize {
     (u16::BITS - (signal as u16).leading_zeros()) as usize
 }
 
-/// The distance of the grey levels that occur.
+/// Estimates the spacing of the grey levels present in the image.
 fn step(occurs: &[bool]) -> f64 {
     // The highest value may be clipped.
     let levels: Vec<f64> = (1..u16::MAX)
@@ -108,7 +111,7 @@ fn step(occurs: &[bool]) -> f64 {
     else {
         return 1.0;
     };
-    // Levels are rounded multiples of the step, so each gives it more exactly than the one before.
+    // Levels are rounded multiples of the step, so each higher level refines the estimate.
     levels
         .iter()
         .fold(least, |step, level| level / (level / step).round().max(1.0))

@@ -1,5 +1,5 @@
-//! The objects that are projected. Training and testing use different generators, so a test result does not rest on
-//! recognising the generator.
+//! Generates the synthetic objects to project. Training and testing use different generators, so a model cannot pass
+//! the test by recognising the generator.
 
 use std::f64::consts::{PI, TAU};
 
@@ -30,9 +30,9 @@ pub enum Shape {
 }
 
 impl Shape {
-    /// Superellipsoids, which training never uses.
+    /// The shapes used for testing. They are superellipsoids, which training never uses.
     pub const TESTING: [Self; 4] = [Self::Bags, Self::Body, Self::DenseBlock, Self::Rods];
-    /// What a site model is trained on, each as often as it is listed.
+    /// The shapes used to train a site model. Repeated entries are used proportionally more often.
     pub const TRAINING: [Self; 7] = [
         Self::Lumps,
         Self::Bars,
@@ -43,7 +43,7 @@ impl Shape {
         Self::Lumps,
     ];
 
-    /// In words.
+    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Bags => "bags",
@@ -57,7 +57,7 @@ impl Shape {
         }
     }
 
-    /// What it stands for.
+    /// Returns the threat family that the shape represents.
     pub fn family(self) -> ThreatFamily {
         match self {
             Self::Bags | Self::Boxes | Self::Lumps => ThreatFamily::Narcotics,
@@ -68,34 +68,34 @@ impl Shape {
     }
 }
 
-/// How the thickness of a piece falls from its middle to its edge.
+/// The thickness profile of a piece, from its centre to its edge.
 #[derive(Clone, Copy)]
 enum Profile {
-    /// A superellipsoid of this power.
+    /// A superellipsoid with the given exponent.
     Superellipsoid(f64),
-    /// Flat, with a bevel over this share of its half-width.
+    /// A flat top with a bevel over the given fraction of the half-width.
     Box(f64),
-    /// A dome of this power over an outline with three harmonics, as amplitude and phase.
+    /// A dome with the given exponent, whose outline is perturbed by three `(amplitude, phase)` harmonics.
     Lump(f64, [(f64, f64); 3]),
-    /// A cylinder on its side, with a bore of this share of its diameter.
+    /// A cylinder on its side, whose bore is the given fraction of its diameter.
     Tube(f64),
 }
 
-/// One piece of an object, in metres from the object's middle.
+/// One piece of an object. Coordinates are in metres, relative to the object's centre.
 struct Piece {
     middle: (f64, f64),
     half: (f64, f64),
-    /// Sine and cosine of its tilt.
+    /// The sine and cosine of the rotation angle.
     turn: (f64, f64),
-    /// g/cm² at its thickest.
+    /// In g/cm².
     areal: f64,
     profile: Profile,
 }
 
-/// A drawn object.
+/// A randomly generated object.
 pub(super) struct Object {
     pieces: Vec<Piece>,
-    /// How far it reaches from its middle, along the container and down, metres.
+    /// The horizontal and vertical distance from the centre to the bounding box, in metres.
     pub(super) reach: (f64, f64),
 }
 
@@ -103,7 +103,6 @@ fn between(noise: &mut Noise, low: f64, high: f64) -> f64 {
     low + noise.unit() * (high - low)
 }
 
-/// Uniform in the logarithm.
 fn scale(noise: &mut Noise, low: f64, high: f64) -> f64 {
     low * libm::pow(high / low, noise.unit())
 }
@@ -160,7 +159,7 @@ impl Object {
         Self { pieces, reach }
     }
 
-    /// Areal mass at a point, g/cm².
+    /// Returns the areal mass at a point, in g/cm².
     pub(super) fn areal(&self, x: f64, y: f64) -> f64 {
         let of = |piece: &Piece| {
             let (x, y, (sin, cos)) = (x - piece.middle.0, y - piece.middle.1, piece.turn);
@@ -188,7 +187,7 @@ impl Profile {
         }
     }
 
-    /// Share of the greatest thickness; the piece reaches from about -1 to 1 in both coordinates.
+    /// Returns the thickness as a fraction of the maximum. The piece spans about -1 to 1 in both coordinates.
     fn at(self, u: f64, v: f64) -> f64 {
         if u.abs().max(v.abs()) >= 1.4 {
             return 0.0;

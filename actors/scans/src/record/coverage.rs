@@ -26,14 +26,14 @@ impl Mapping {
             .flat_map(|(key, paths)| paths.iter().map(move |path| (key, path)))
     }
 
-    /// Every path after its key, such as `alarms: Result[.=ALERT]`.
+    /// Returns every path prefixed with its key, such as `alarms: Result[.=ALERT]`.
     pub fn paths(&self) -> Vec<String> {
         self.keyed_paths().map(label).collect()
     }
 
     pub(super) fn unmatched_paths(&self, root: &Node) -> Vec<String> {
         let is_matched = |key: &str, path: &Path| {
-            // An ordinary record does not meet the condition for an alarm.
+            // Ignore the value condition of alarm and failure paths, which a normal record does not meet.
             path.exists(root) || (matches!(key, "alarms" | "failures") && path.for_any_value().exists(root))
         };
         self.keyed_paths()

@@ -1,4 +1,4 @@
-//! The masses of a weighbridge's record and the numbers of a camera's, read through a mapping.
+//! Uses a mapping to extract masses from weighbridge records and container numbers from camera records.
 
 use std::ops::RangeInclusive;
 
@@ -33,7 +33,7 @@ pub(super) enum WrittenMark {
 }
 
 impl Mapping {
-    /// Whether it describes a weighbridge's or a camera's records.
+    /// Returns whether the mapping describes weighbridge or camera records.
     pub(super) fn has_measurements(&self) -> bool {
         self.gross_mass.is_some() || self.camera
     }
@@ -48,9 +48,9 @@ impl Mapping {
         }
     }
 
-    /// Adds the normalised files to a record, or the reason why there are none.
+    /// Adds the normalised measurement files to `record`, or a problem if they cannot be produced.
     pub(super) fn add_measurements(&self, root: &Node, record: &mut Record) {
-        // Beside a number, NOREAD stands for a second container. A dash stands for none.
+        // Next to a real number, NOREAD means that there is a second container. A dash means that there is none.
         let is_blank = |text: &str| text.trim_matches(['-', '0']).is_empty() || text.eq_ignore_ascii_case("n/a");
         record.containers.retain(|text| !is_blank(text));
         if !record
@@ -107,7 +107,8 @@ impl Mapping {
         Ok(Masses { gross_kg, vehicle_kg })
     }
 
-    /// None for a zero or a dash, which scales write for a mass that they lack. A unit after the number overrides the mapping's.
+    /// Parses a mass into kilograms. Returns `None` for zero or a dash, which weighbridges write for a missing value. A
+    /// unit suffix overrides the mapping's unit.
     fn kilograms(&self, text: &str) -> Result<Option<u32>, &'static str> {
         const NO_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
         if text == "-" {

@@ -1,5 +1,5 @@
-//! A scanner's record in XML or JSON. A mapping says where each value is; two layouts are built in.
-//! [`LogReader`] reads the files that hold many records.
+//! Parses a scanner's XML or JSON record. A mapping gives the path of each value, and two layouts are built in.
+//! [`LogReader`] reads files that contain many records.
 
 mod coverage;
 mod log;
@@ -23,9 +23,9 @@ use self::measurement::{MassUnit, WrittenMark};
 pub use self::names::{end_of_date_in, kind_of, matches, numbers_in, numbers_in_path};
 use self::names::{is_valid_number, numbers_of_field};
 
-/// The largest record, in bytes.
+/// The maximum size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
-/// Devices write 1970 or 0001 for a clock that was never set.
+/// Earlier times are rejected, because devices whose clock was never set write the year 1970 or 0001.
 const EARLIEST_TIME_MS: u64 = 100_000_000_000;
 
 static BUILT_IN: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
@@ -33,30 +33,31 @@ static BUILT_IN: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
         include_str!("../../layouts/dataform.toml"),
         include_str!("../../layouts/manifest.toml"),
     ];
-    texts.map(|text| Mapping::parse(text).unwrap_or_else(|why| unreachable!("a built-in layout: {why}")))
+    texts.map(|text| Mapping::parse(text).unwrap_or_else(|error| unreachable!("invalid built-in layout: {error}")))
 });
 
-/// Why a file gives no record. The messages quote no values, because those may be personal data.
+/// An error reading a record. Messages never quote values, which may be personal data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// It is past the limit.
+    /// The file exceeds `RECORD_BYTES_MAX`.
     #[error("the record is larger than {} MiB", RECORD_BYTES_MAX >> 20)]
     TooLarge,
-    /// It is neither XML nor JSON, or lacks its end.
+    /// The file is truncated, or is neither XML nor JSON.
     #[error("the record cannot be parsed: {0}")]
     Malformed(String),
     /// Reading the file failed.
     #[error("the record cannot be opened: {0}")]
     Io(String),
-    /// It is a portal's measurement, whatever its extension.
+    /// The file contains a portal's N42 measurement, regardless of its extension.
     #[error("the file is an N42 record")]
     N42,
-    /// No mapping finds anything in it.
+    /// Neither the mapping nor a built-in layout matches the file.
     #[error("the record has an unknown layout; write a mapping for it, as in docs/scanners.md")]
     UnknownLayout,
 }
 
-/// Where the values of a record are. `docs/reference/scanner-records.md` and `docs/reference/device-files.md` describe the keys.
+/// The paths of the values in a record. The keys are documented in `docs/reference/scanner-records.md` and
+/// `docs/reference/device-files.md`.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Mapping {
@@ -83,7 +84,7 @@ pub struct Mapping {
     encoding: Option<String>,
 }
 
-/// A file that is derived from a record, and does not exist in the device's folder.
+/// A file generated from a record. It does not exist in the device's directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GeneratedFile {
     /// A fixed name, so that renaming the source does not change the record.
@@ -94,42 +95,42 @@ pub struct GeneratedFile {
     pub content: Vec<u8>,
 }
 
-/// What a record says. Each list is in document order, without repetitions.
+/// The values extracted from a record. Each list is in document order, without duplicates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Record {
     /// The scanner's own id of the scan.
     pub id: Option<String>,
     /// The capture time, in milliseconds since 1970.
     pub captured_at_ms: Option<u64>,
-    /// The numbers as written.
+    /// The container numbers, as written in the record.
     pub containers: Vec<String>,
     /// Licence plates.
     pub plates: Vec<String>,
-    /// Names and logins.
+    /// The names and logins of staff.
     pub staff: Vec<String>,
-    /// The names of its files as written. They may be paths.
+    /// The referenced files, by name or path as written in the record.
     pub files: Vec<(String, FileKind)>,
     /// The vendor's alarms.
     pub alarms: Vec<String>,
     /// The vendor's algorithms that failed.
     pub failures: Vec<String>,
-    /// What could not be read.
+    /// Descriptions of values that could not be read.
     pub problems: Vec<String>,
     /// A weighbridge's masses and a camera's numbers, as normalised JSON.
     pub measurements: Vec<GeneratedFile>,
-    /// Numbers from free text or a path. They may stop a container, but never release one.
+    /// Container numbers found in free text or a file path. They can cause a hold, but never a release.
     pub mentioned: Vec<String>,
-    /// It could be read only in part, so it may have lost an alarm.
+    /// Whether the record was only partly readable, so that an alarm may be missing.
     pub is_damaged: bool,
-    /// The entries of [`Mapping::paths`] that match nothing in it; none unless it was read with a mapping.
+    /// The entries of [`Mapping::paths`] that match nothing in the record, or `None` if no mapping was used.
     pub unmatched_paths: Option<Vec<String>>,
 }
 
 impl Mapping {
-    /// Reads a mapping file.
+    /// Parses a mapping file.
     ///
     /// # Errors
-    /// When a key is unknown, or a path or the time zone is invalid.
+    /// Fails if a key is unknown, or a path or the time zone is invalid.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mapping: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
         if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.date.is_some()) {
@@ -145,10 +146,10 @@ impl Mapping {
         Ok(mapping)
     }
 
-    /// Reads times without an offset in `zone`, unless this mapping names its own.
+    /// Sets the time zone for times without a UTC offset, unless the mapping already has a zone.
     ///
     /// # Errors
-    /// When the zone is unknown.
+    /// Fails if the zone is unknown.
     pub fn or_time_zone(mut self, zone: &str) -> Result<Self, String> {
         check_time_zone(zone)?;
         self.time_zone.get_or_insert_with(|| zone.to_owned());
@@ -163,7 +164,7 @@ impl Mapping {
         Encoding::for_label(self.encoding.as_ref()?.as_bytes()).filter(|encoding| encoding.is_ascii_compatible())
     }
 
-    /// The capture time as written, after its date if that is a value of its own.
+    /// Returns the text of the capture time, prefixed with the date if that is a separate field.
     fn time_text(&self, root: &Node) -> Option<String> {
         let time = self.time.as_ref()?.first_text(root)?;
         Some(match &self.date {
@@ -176,7 +177,8 @@ impl Mapping {
         self.root.as_ref().is_none_or(|name| matches(name, &root.name))
     }
 
-    /// This mapping on top of a built-in layout: its lists are added, and its id and time win if the record has them.
+    /// Merges this mapping into a built-in layout. Path lists are concatenated, and this mapping's id and time take
+    /// precedence if the record has them.
     fn added_to(&self, layout: &Self, root: &Node) -> Self {
         if self.apply(root).is_none() {
             return Self {
@@ -199,7 +201,8 @@ impl Mapping {
             containers: both(|one| &one.containers),
             plates: both(|one| &one.plates),
             staff: both(|one| &one.staff),
-            // A site may map another image because the usual one is in false colours.
+            // Image paths replace the layout's paths, because a site may need to avoid a default image that is in false
+            // colour.
             images: if self.images.iter().any(|path| path.first_text(root).is_some()) {
                 self
             } else {
@@ -216,7 +219,7 @@ impl Mapping {
         }
     }
 
-    /// None if the record has another layout.
+    /// Extracts the record's values. Returns `None` if the record has a different layout.
     fn apply(&self, root: &Node) -> Option<Record> {
         if !self.accepts_root(root) {
             return None;
@@ -312,10 +315,10 @@ fn check_time_zone(zone: &str) -> Result<(), String> {
 }
 
 impl Record {
-    /// Reads a record through the built-in layout that fits it, and a mapping.
+    /// Parses a record using the matching built-in layout, if any, and the optional `mapping`.
     ///
     /// # Errors
-    /// When it is too large, malformed, or of an unknown layout.
+    /// Fails if the record is too large, is malformed or has an unknown layout.
     pub fn read(bytes: &[u8], mapping: Option<&Mapping>) -> Result<Self, RecordError> {
         if file_type::name_of(bytes) == Some(file_type::N42_RECORD) {
             return Err(RecordError::N42);
@@ -339,12 +342,12 @@ impl Record {
         })
     }
 
-    /// Whether it has no container number, or an invalid one.
+    /// Returns whether the record has no container number or any invalid container number.
     pub fn lacks_number(&self) -> bool {
         self.containers.is_empty() || !self.containers.iter().all(|text| is_valid_number(text))
     }
 
-    /// Adds to the mentioned numbers. Beyond the limit, valid ones are preferred, and then earlier ones.
+    /// Adds `numbers` to `mentioned`. If the limit is exceeded, valid numbers take priority, then those added first.
     pub fn mention(&mut self, numbers: Vec<String>) {
         let mut seen = BTreeSet::from_iter(self.containers.iter().cloned());
         self.mentioned.extend(numbers);

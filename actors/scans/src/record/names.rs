@@ -1,4 +1,4 @@
-//! Finds kinds of files, container numbers and dates in names, paths and fields.
+//! Extracts file kinds, container numbers and dates from file names, paths and record fields.
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -6,12 +6,12 @@ pub use portcullis_documents::tree::matches;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::scan::FileKind;
 
-/// A day has ended in every time zone this long after its start in UTC, in milliseconds.
+/// The time from the start of a UTC date until that date has ended in every time zone.
 const DAY_OVER_MS: u64 = 36 * 3600 * 1000;
-/// A number with two characters missing.
+/// The length of a container number with two characters missing.
 const MISREAD_LENGTH_MIN: usize = 9;
 
-/// What a file holds, by its extension. Every picture counts as [`FileKind::Image`].
+/// Infers a file's kind from its extension. All picture formats map to [`FileKind::Image`].
 pub fn kind_of(name: &str) -> FileKind {
     let name = name.to_ascii_lowercase();
     match name.trim_end_matches(".gz").rsplit('.').next() {
@@ -22,7 +22,8 @@ pub fn kind_of(name: &str) -> FileKind {
     }
 }
 
-/// The container numbers in a text: three letters, U, and seven digits, which separators may divide. Check digits may be wrong.
+/// Finds the container numbers in a text: three letters, `U` and seven digits, with optional separators. Check digits
+/// need not be valid.
 pub fn numbers_in(name: &str) -> Vec<String> {
     let bytes = name.to_ascii_uppercase().into_bytes();
     let number_at = |start: usize| {
@@ -51,7 +52,7 @@ pub fn numbers_in(name: &str) -> Vec<String> {
     numbers
 }
 
-/// The container numbers in a file's name, or else in the name of the nearest directory that has any.
+/// Finds the container numbers in a file's name, falling back to the nearest parent directory whose name has any.
 pub fn numbers_in_path(path: &str) -> Vec<String> {
     path.rsplit('/')
         .map(numbers_in)
@@ -63,13 +64,14 @@ pub(super) fn is_valid_number(text: &str) -> bool {
     EquipmentId::new(text).is_ok_and(|number| number.findings().is_empty())
 }
 
-/// The containers in a record's field for them. Operators type both numbers of a trailer into one field, or add a size code or remark.
+/// Splits a record's container field into numbers. Operators may type both numbers of a trailer into one field, or add
+/// a size code or remark.
 pub(super) fn numbers_of_field(text: String) -> Vec<String> {
     let mut numbers = numbers_in(&text);
     if numbers.is_empty() || is_valid_number(&text) {
         return vec![text];
     }
-    // A further number that is misread must not pass for a remark.
+    // A misread second number must not be discarded as a remark.
     let is_misread = |word: &&str| {
         word.len() >= MISREAD_LENGTH_MIN
             && matches!(word.as_bytes(), [b'A'..=b'Z', _, _, b'U', serial @ ..] if serial.iter().any(u8::is_ascii_digit))
@@ -84,7 +86,8 @@ pub(super) fn numbers_of_field(text: String) -> Vec<String> {
     numbers
 }
 
-/// The latest moment of the date in a file's name, or else in its directories, in milliseconds since 1970.
+/// Finds a date in the file name or, failing that, in the directory names. Returns the latest time at which that date
+/// ends in any time zone, in milliseconds since 1970.
 pub fn end_of_date_in(path: &str) -> Option<u64> {
     let (directories, name) = path.rsplit_once('/').unwrap_or(("", path));
     let date = date_in(name)
@@ -102,10 +105,11 @@ fn date_of(year: &str, month: &str, day: &str) -> Option<Date> {
         .filter(|_| is_plausible)
 }
 
-/// Reads 2026/3/1, 2026/0301, 202603/01 and 01.03.2026. Of several readings it returns the latest, so that no new scan looks old.
+/// Finds dates such as 2026/3/1, 2026/0301, 202603/01 and 01.03.2026. If the text is ambiguous, returns the latest
+/// interpretation, so that a new scan never looks old.
 fn separated_date_in(text: &str) -> Option<Date> {
     let mut dates = Vec::new();
-    // Other separators also divide counters and times of day.
+    // Accept only `/`, `-` and `.`, because other separators are also used in counters and times of day.
     for run in text.split(|c: char| !c.is_ascii_alphanumeric() && !"/-.".contains(c)) {
         let parts = Vec::from_iter(run.split(['/', '-', '.']));
         for three in parts.windows(3) {
@@ -125,7 +129,7 @@ fn separated_date_in(text: &str) -> Option<Date> {
     dates.into_iter().flatten().max()
 }
 
-/// The last day of a month that is written as 2026/03 or 2026-03.
+/// Returns the last day of a month written as 2026/03 or 2026-03.
 fn end_of_month_in(directories: &str) -> Option<Date> {
     let parts = Vec::from_iter(directories.split(['/', '-']));
     let months = parts.windows(2).filter(|two| two[1].len() == 2);
@@ -142,7 +146,7 @@ pub(super) fn date_in(name: &str) -> Option<Date> {
         let formats = [("%Y%m%d", 8), ("%Y-%m-%d", 10), ("%Y_%m_%d", 10), ("%Y.%m.%d", 10)];
         formats.into_iter().find_map(|(format, length)| {
             let text = name.get(at..at + length)?;
-            // The parser also takes blanks and single digits.
+            // `strptime` also accepts blanks and single digits, so require an exact round trip.
             Date::strptime(format, text)
                 .ok()
                 .filter(|date| date.strftime(format).to_string() == text)

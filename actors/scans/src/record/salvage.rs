@@ -1,4 +1,4 @@
-//! Recovers what is left of a record that cannot be parsed. The result can stop a container, but never release one.
+//! Recovers values from a record that cannot be parsed. The result can cause a hold, but never a release.
 
 use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use portcullis_documents::tree::Node;
@@ -7,11 +7,12 @@ use portcullis_domain::text_file::{Marked, UnicodeForm};
 use super::tree::LIMITS;
 use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, numbers_in};
 
-/// The items of a JSON array repeat its name, so a long one would multiply the size.
+/// Every item of a JSON array gets a copy of the array's key, so a long key would multiply memory use.
 const NAME_BYTES_MAX: usize = 128;
 
 impl Record {
-    /// Reads the values that are still whole in a file that [`Self::read`] has refused. All its numbers count as only mentioned.
+    /// Extracts the intact values from a file that [`Self::read`] rejected. All container numbers go into `mentioned`,
+    /// not `containers`.
     pub fn salvage(bytes: &[u8], mapping: Option<&Mapping>, error: &RecordError) -> Self {
         let text = decode_lossy(&bytes[..bytes.len().min(RECORD_BYTES_MAX)], mapping);
         let is_json = text.trim_start().starts_with(['{', '[']);
@@ -27,7 +28,7 @@ impl Record {
     }
 }
 
-/// Converts a record in an undeclared code page to UTF-8. Its byte-order mark overrides a wrong XML declaration.
+/// Converts a record in an undeclared code page to UTF-8, adding a byte-order mark to override a wrong XML declaration.
 pub(super) fn transcode(bytes: &[u8], mapping: Option<&Mapping>) -> Option<Vec<u8>> {
     is_legacy(bytes).then(|| format!("\u{feff}{}", decode_lossy(bytes, mapping)).into_bytes())
 }
@@ -47,7 +48,7 @@ fn decode_lossy(bytes: &[u8], mapping: Option<&Mapping>) -> String {
     encoding.decode(bytes).0.into_owned()
 }
 
-/// The nodes that have not ended yet, outermost first. The root stays open to the end.
+/// The stack of unclosed nodes, outermost first. The root is never closed.
 #[derive(Default)]
 struct OpenNodes(Vec<Node>);
 
@@ -82,7 +83,8 @@ impl OpenNodes {
     }
 }
 
-/// A zeroed verdict must not become an alarm, which would outlast the repaired record.
+/// Returns whether `text` has no NUL or replacement characters. A zero-filled verdict must not raise an alarm, because
+/// the alarm would remain after the record is repaired.
 fn is_intact(text: &str) -> bool {
     !text.contains(['\0', char::REPLACEMENT_CHARACTER])
 }
@@ -91,7 +93,7 @@ fn local_name(name: &str) -> &str {
     name.rsplit(':').next().unwrap_or(name)
 }
 
-/// A text counts only between the start and the end tag of one element.
+/// Parses damaged XML leniently. Text is accepted only between matching start and end tags.
 fn xml_tree(text: &str) -> Option<Node> {
     let text = text.replace("<![CDATA[", "").replace("]]>", "");
     let (mut nodes, mut content) = (OpenNodes::default(), "");
@@ -127,7 +129,7 @@ fn xml_tree(text: &str) -> Option<Node> {
     nodes.into_root()
 }
 
-/// A value counts only if a comma or a closing bracket follows it.
+/// Parses damaged JSON leniently. A value is accepted only if a comma or a closing bracket follows it.
 fn json_tree(text: &str) -> Option<Node> {
     let (mut nodes, mut name, mut value) = (OpenNodes::default(), String::new(), String::new());
     let (mut characters, mut is_quoted, mut count) = (text.chars(), false, 0);

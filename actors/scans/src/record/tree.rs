@@ -6,7 +6,7 @@ use portcullis_domain::text_file;
 
 use super::{RECORD_BYTES_MAX, RecordError, numbers_in};
 
-/// A real record has 9 kB and 250 elements.
+/// For comparison, a real record has 9 kB and 250 elements.
 pub(super) const LIMITS: Limits = Limits {
     bytes: RECORD_BYTES_MAX,
     depth: 48,
@@ -26,7 +26,7 @@ pub(super) fn read(bytes: &[u8]) -> Result<Node, RecordError> {
     root.map_err(RecordError::Malformed)
 }
 
-/// The container numbers in all texts of a tree.
+/// Collects the container numbers in the text of `node` and all its descendants.
 pub(super) fn numbers(node: &Node) -> Vec<String> {
     let mut found = numbers_in(&node.text);
     found.extend(node.children.iter().flat_map(numbers));

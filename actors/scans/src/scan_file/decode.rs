@@ -1,4 +1,4 @@
-//! Decodes an image file strictly, and recovers the rows of a damaged one that precede the damage.
+//! Decodes image files strictly. For a damaged file, recovers the rows before the damage.
 
 use std::borrow::Cow;
 use std::io::{Cursor, Read};
@@ -12,18 +12,19 @@ use portcullis_domain::finding::Finding;
 use super::{BYTES_MAX, PIXELS_MAX, SIDE, ScanError, jpeg, pages};
 
 pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
-/// A shorter run of zeros in compressed data is not taken for an unwritten block.
+/// The shortest run of zeros in compressed data that may be an unwritten block.
 const ZERO_RUN_BYTES_MIN: usize = 16;
 /// LZW, PackBits and JPEG with standard tables never write this many zeros in a row.
 const TIFF_ZERO_RUN_BYTES: usize = 256;
 
 pub(super) struct Decoded {
     pub(super) image: DynamicImage,
-    /// Why strict decoding failed. The missing rows of `image` then have one grey level.
+    /// The error from strict decoding, if any. The missing rows of `image` are then a uniform grey.
     pub(super) damage: Option<ScanError>,
 }
 
-/// Fails only if no pixels can be recovered.
+/// Decodes a file, recovering what it can if the file is damaged. Damage is an error only if no pixels can be
+/// recovered.
 pub(super) fn decode(file: &[u8], findings: &mut Vec<Finding>) -> Result<Decoded, ScanError> {
     let (bytes, damage) = decompress(file)?;
     match damage.map_or_else(|| strict(&bytes, findings), Err) {
@@ -119,7 +120,8 @@ fn strict(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, Sca
     Ok(image)
 }
 
-/// The TIFF decoder stops as soon as a strip has enough pixels, and verifies no checksum.
+/// Detects zeroed blocks in compressed TIFF data. The decoder misses them because it stops once a strip has enough
+/// pixels and verifies no checksum.
 fn has_zeroed_tiff_chunk(bytes: &[u8]) -> bool {
     const UNCOMPRESSED: usize = 1;
     const DEFLATE: [usize; 2] = [8, 32_946];
@@ -150,7 +152,7 @@ fn recover(bytes: &[u8]) -> Option<DynamicImage> {
         ImageFormat::Jpeg => jpeg::before_damage(bytes),
         ImageFormat::Png => before_zeros(bytes).to_vec(),
         _ if has_zeroed_tiff_chunk(bytes) => return None,
-        // Uncompressed samples only lack their end.
+        // Uncompressed data can only be truncated, so pad it with zeros.
         _ => [bytes, &vec![0; sample_bytes]].concat(),
     };
     let mut cursor = Cursor::new(&repaired[..]);
@@ -187,7 +189,7 @@ fn from_samples((width, height): (u32, u32), colour: ColorType, samples: Vec<u8>
     }
 }
 
-/// Cuts compressed data at an unwritten block, after which it would decode to noise.
+/// Truncates compressed data at an unwritten block, because the rest would decode to noise.
 fn before_zeros(bytes: &[u8]) -> &[u8] {
     &bytes[..longest_zero_run(bytes).map_or(bytes.len(), |run| run.start)]
 }

@@ -1,19 +1,21 @@
-//! Finds areas of an image that hold no measurement, such as the zeros of an unfinished copy.
+//! Detects image regions with no data, such as the zeros left by an unfinished copy.
 //!
-//! A measured line through a vehicle never has a single grey level. Saturated air, borders and single dead rows do, and are no gaps.
+//! A real scan line through a vehicle is never uniform, so uniform lines indicate a gap. The exceptions are saturated
+//! air, borders and single dead rows.
 
 use std::ops::Range;
 
 use super::overlays::Edge;
 use super::{AIR_SPREAD, Scan};
 
-/// The interpreter interpolates fewer adjacent rows, as dead detectors.
+/// The interpreter treats a thinner band as dead detectors and interpolates it.
 const GAP_ROWS_MIN: usize = 3;
-/// These shares of the height, at the top and the bottom, show no cargo. They may have borders or caption bars.
+/// The `(top, bottom)` fractions of the height that show no cargo and may contain borders or caption bars.
 const BORDER_SHARES: (f64, f64) = (0.03, 0.125);
-/// White margins at the top and the bottom may take these shares of the height, even if the vehicle ends abruptly.
+/// The `(top, bottom)` fractions of the height that a white margin may cover, even if the vehicle ends abruptly there.
 const MARGIN_SHARES: (f64, f64) = (0.33, 0.17);
-/// The narrowest gap of columns, as a share of the width, if it is dark and if it is white. Air separates two containers.
+/// The minimum width of a `(dark, white)` column gap, as a fraction of the image width. The white limit is higher to
+/// allow for the air between two containers.
 const GAP_COLUMN_SHARES: (f64, f64) = (0.01, 0.03);
 /// The smallest black rectangle that counts as a missing tile, in columns and rows.
 const TILE_MIN: (usize, usize) = (48, 16);
@@ -29,7 +31,8 @@ impl Scan {
         self.pixels[index..].iter().step_by(self.width as usize)
     }
 
-    /// Returns the bands of rows without data. `open` is the grey level of air. A file that `is_damaged` has no bottom border.
+    /// Returns the bands of rows without data. If `is_damaged` is set, a dark band at the bottom counts as missing data
+    /// instead of a border.
     pub(super) fn missing_rows(&self, open: u16, is_damaged: bool) -> Vec<Range<usize>> {
         let height = self.height as usize;
         let rows = |share: f64| (share * height as f64) as usize;
@@ -53,7 +56,7 @@ impl Scan {
                     }
                 };
             }
-            // A border starts with a whole row, but a copy stops anywhere.
+            // A border starts at a row boundary, whereas an interrupted copy can stop mid-row.
             let zeros_at_end = |index: usize| self.row(index).iter().rev().take_while(|pixel| **pixel == 0).count();
             let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_MIN.0;
             is_damaged || starts_mid_row || (band.start < height - rows(BORDER_SHARES.1) && !is_in_caption(band))
@@ -75,7 +78,7 @@ impl Scan {
                 } else {
                     dark
                 };
-                // Unlike a column in which the beam is weak, one through a container has air above it.
+                // A column through a container has some air at the top. A column with a weak beam has none.
                 let crosses_vehicle = |index: usize| (0.5..1.0).contains(&covered_share(self.column(index), open));
                 band.len() as f64 >= share_min * width as f64
                     && crosses_vehicle(band.start - 1)
@@ -83,7 +86,8 @@ impl Scan {
             })
     }
 
-    /// Returns the column and row of a black rectangle whose top edge and corner are sharper than a beam can image.
+    /// Finds a black rectangle whose top edge and corner are too sharp to come from an X-ray beam. Returns its
+    /// `(column, row)`.
     pub(super) fn missing_tile(&self, open: u16) -> Option<(usize, usize)> {
         let (width, height) = (self.width as usize, self.height as usize);
         let columns = TILE_MIN.0.max(width / 32);
@@ -106,7 +110,8 @@ impl Scan {
         })
     }
 
-    /// Interpolates missing rows, so that they do not look like cargo. It uses the brightest nearby pixels, which leaves out rails.
+    /// Interpolates missing rows so that they do not look like cargo. Uses the brightest nearby pixels to avoid copying
+    /// dark rails.
     pub(super) fn fill_rows(&mut self, gap: &Range<usize>, is_compressed: bool) {
         let (width, height) = (self.width as usize, self.height as usize);
         let ragged = if is_compressed { RAGGED_ROWS } else { 1 };
@@ -144,7 +149,7 @@ pub(super) fn covered_share<'a>(pixels: impl ExactSizeIterator<Item = &'a u16>, 
     pixels.filter(|pixel| !is_air(**pixel, open)).count() as f64 / count as f64
 }
 
-/// Returns the maximal ranges of indices below `count` that pass a test.
+/// Returns the maximal runs of indices in `0..count` that satisfy `predicate`.
 fn runs(count: usize, passes: impl Fn(usize) -> bool) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
     for index in (0..count).filter(|index| passes(*index)) {

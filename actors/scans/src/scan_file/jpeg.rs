@@ -1,4 +1,5 @@
-//! Strict JPEG decoding. The format has no checksum, and `image` fills whatever it cannot decode with grey, which passes for cargo.
+//! Strict JPEG decoding. The format has no checksum, and the `image` crate fills undecodable regions with grey, which
+//! looks like cargo.
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -20,16 +21,16 @@ const END_OF_IMAGE: [u8; 2] = [0xff, 0xd9];
 const SURPLUS_BYTES: usize = 4;
 /// Arbitrary data, which changes the image if the decoder reads it.
 const FILLERS: [&[u8]; 2] = [&[0x55; 64], &[0xca; 64]];
-/// Each test for surplus data decodes the file again.
+/// Limits the tests for surplus data, because each test decodes the file again.
 const SURPLUS_TESTS_MAX: usize = 3;
-/// The decoder refuses files with more passes.
+/// The decoder rejects files with more passes.
 const PASSES_MAX: usize = 100;
 
 /// One pass over the image, which the standard calls a scan.
 struct Pass {
-    /// Its entropy-coded bytes.
+    /// The byte range of the entropy-coded data.
     data: Range<usize>,
-    /// It only adds a low bit to known coefficients.
+    /// Whether the pass only adds a low-order bit to coefficients from earlier passes.
     is_refinement: bool,
 }
 
@@ -38,14 +39,15 @@ struct Pass {
 struct Layout {
     passes: Vec<Pass>,
     is_progressive: bool,
-    /// In a progressive file, one bit for each luminance coefficient that no pass has brought to full precision.
+    /// For a progressive file, a bitmask of the luminance coefficients that have not reached full precision.
     unfinished: u64,
-    /// `None` if the end marker is missing.
+    /// The offset just past the image, or `None` if the end marker is missing.
     end: Option<usize>,
 }
 
 impl Layout {
-    /// Segments are skipped by their length, because one may hold a thumbnail with an end marker of its own.
+    /// Parses the segment structure. Segments are skipped by length, because an embedded thumbnail has its own end
+    /// marker.
     fn of(bytes: &[u8]) -> Self {
         let (mut layout, mut at, mut luminance) = (Self::default(), 2, None);
         loop {
@@ -83,7 +85,7 @@ impl Layout {
     }
 }
 
-/// Skips data and restart markers. Returns the length of the file if no marker follows.
+/// Returns the offset of the next marker other than a restart marker, or the file length if there is none.
 fn next_marker(bytes: &[u8], from: usize) -> usize {
     let mut pairs = bytes.get(from..).unwrap_or_default().windows(2);
     let found = pairs.position(|pair| matches!(pair, [0xff, 0xc0..=0xcf | 0xd8..=0xfe]));
@@ -95,7 +97,8 @@ pub(super) fn end(bytes: &[u8]) -> Option<usize> {
     Layout::of(bytes).end
 }
 
-/// Whether a file is a JPEG with all its passes, and without zeros that could be unwritten space. It is not decoded.
+/// Returns whether `bytes` is a JPEG with all its passes and no run of zeros that could be unwritten space. Does not
+/// decode the image.
 pub(super) fn is_written(bytes: &[u8]) -> bool {
     bytes.starts_with(&[0xff, 0xd8]) && {
         let Layout {
@@ -109,7 +112,7 @@ pub(super) fn is_written(bytes: &[u8]) -> bool {
     }
 }
 
-/// Returns the same samples as `image`, unless the data is incomplete or corrupt.
+/// Decodes to the same samples as the `image` crate, but fails if the data is incomplete or corrupt.
 pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
     let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));
     let layout = Layout::of(bytes);
@@ -133,8 +136,9 @@ pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanErr
             return Err(damaged("truncated or corrupt"));
         }
     }
-    // Zeros can be the valid code for blank blocks. If they replaced other data, the image is full before the pass ends. The decoder
-    // ignores that surplus, so test whether it needs the last bytes.
+    // Zeros can be a valid encoding of blank blocks. If they overwrote other data instead, the decoder completes the
+    // image before the end of the pass and ignores the rest. Detect this by testing whether the last bytes affect the
+    // result.
     let main_passes = layout.passes.iter().filter(|pass| !pass.is_refinement);
     let mut with_zeros = Vec::from_iter(main_passes.map(|pass| &pass.data).filter_map(|pass| {
         let last = pass.start + bytes[pass.clone()].iter().rposition(|byte| !matches!(byte, 0 | 0xff))?;
@@ -163,7 +167,7 @@ fn decode_samples(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, DecodeErro
             ColorType::Rgba8 => ColorSpace::RGBA,
             _ => ColorSpace::RGB,
         });
-    // Padding between header segments does no harm.
+    // Parse headers leniently, because padding between header segments is harmless.
     let mut decoder = JpegDecoder::new_with_options(ZCursor::new(bytes), options.set_strict_mode(false));
     decoder.decode_headers()?;
     decoder.set_options(decoder.options().set_strict_mode(true));

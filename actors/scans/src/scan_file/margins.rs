@@ -1,4 +1,4 @@
-//! The blank columns before and behind the vehicle: air, and the black bands that are recorded while the beam is off.
+//! Finds the blank columns on either side of the vehicle: air, and the black bands recorded while the beam is off.
 
 use std::ops::Range;
 
@@ -7,16 +7,16 @@ use portcullis_domain::reading::TRANSMISSION_FULL;
 
 use super::Scan;
 
-/// Air lets through more than the first level, and without the beam less than the second is read.
+/// `(lower limit for air, upper limit with the beam off)`, as pixel values.
 const BLANK: (u16, u16) = (TRANSMISSION_FULL / 4 * 3, TRANSMISSION_FULL / 10);
-/// One row in so many may be faulty.
+/// A blank column may have one faulty pixel per this many rows.
 const FAULTY_ONE_IN: usize = 50;
-/// So much air is kept beside the vehicle, micrometres.
+/// The width of air to leave on each side of the vehicle when cropping.
 const AIR_UM: u32 = 300_000;
 
 impl Scan {
-    /// All columns, unless they are longer than an image may be. Then blank ones are left out, those at the right first, so that
-    /// the others keep their numbers if possible.
+    /// Returns the columns to analyse. If the image exceeds the maximum length, blank columns are cropped, starting on
+    /// the right to preserve column indices where possible.
     pub(super) fn columns_kept(&self, column_um: u32) -> Range<usize> {
         let (width, column_um) = (self.width as usize, column_um.max(1));
         let excess = width.saturating_sub((LENGTH_MAX_UM / u64::from(column_um)) as usize);
@@ -29,21 +29,21 @@ impl Scan {
         left..width - right
     }
 
-    /// How many columns lie between the black bands; at least one.
+    /// Counts the columns between the black bands. Returns at least 1.
     pub(super) fn columns_lit(&self) -> u32 {
         let columns = 0..self.width as usize;
         let bands = self.band(columns.clone()) + self.band(columns.rev());
         self.width.saturating_sub(bands as u32).max(1)
     }
 
-    /// How many columns from an edge show nothing: first a black band, then air.
+    /// Counts the blank columns from an edge inwards: first a black band, then air.
     fn blank(&self, inwards: impl Iterator<Item = usize> + Clone) -> usize {
         let band = self.band(inwards.clone());
         let is_air = |column: &usize| self.is_all(*column, |pixel| pixel > BLANK.0);
         band + inwards.skip(band).take_while(is_air).count()
     }
 
-    /// How many columns from an edge are black, with the two in which the beam comes on.
+    /// Counts the black columns from an edge inwards, plus the two in which the beam ramps up.
     fn band(&self, inwards: impl Iterator<Item = usize>) -> usize {
         match inwards
             .take_while(|column| self.is_all(*column, |pixel| pixel < BLANK.1))

@@ -1,5 +1,5 @@
-//! Remembers where the container was found in an image. Locating it takes longer than judging the image, and deriving the pixel size,
-//! guessing the size type and counting the containers all need the same few results.
+//! Caches container outlines. Locating the container is slower than analysing the image, and the same few results are
+//! needed to derive the pixel size, infer the size type and count the containers.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -9,7 +9,7 @@ use portcullis_domain::reading::RowRange;
 
 use super::{ENDPOINT_KEV, Geometry, Pitch, Scan, ScanError};
 
-/// Everything besides the pixels that the result of locating depends on.
+/// The inputs, other than the pixels, that determine an outline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Key {
     pitch: Pitch,
@@ -22,7 +22,7 @@ struct Key {
 pub(crate) struct OutlineCache(Mutex<Vec<(Key, Option<Outline>)>>);
 
 impl OutlineCache {
-    /// Where the container is in `scan`, if its pixels have this size.
+    /// Returns the container's outline in `scan`, assuming the pixel size `pitch`.
     pub(super) fn locate(&self, scan: &Scan, geometry: &Geometry, pitch: Pitch) -> Result<Outline, ScanError> {
         let key = Key {
             pitch,
@@ -60,7 +60,7 @@ mod tests {
             assert_eq!(scan.strips_with(&geometry, None, None, &shared), scan.strips(&geometry));
         }
         assert_eq!(scan.containers(&shared), 1);
-        // Once at a rough scale, and once at that of a 40-foot high cube.
+        // One entry for the rough scale, and one for the scale of a 40-foot high cube.
         assert_eq!(shared.0.lock().unwrap().len(), 2);
     }
 }

@@ -1,17 +1,19 @@
-//! What a workstation draws on a scan: coloured marks and caption bars. Whatever is removed is named in a finding.
+//! Removes the coloured marks and caption bars that a workstation draws on a scan. Each removal is reported as a
+//! finding.
 
 use image::DynamicImage;
 use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::{AIR_SPREAD, Scan, ScanError, open_beam};
 
-/// A pixel is coloured if its channels differ by more than this, of 65,535; JPEG's chroma noise stays below it.
+/// A pixel is coloured if its channels differ by more than this, on a scale to 65,535. JPEG chroma noise stays below
+/// this value.
 const COLOURED: u16 = 6_000;
-/// With a larger share of coloured pixels, colour is more than an annotation.
+/// An image with a larger share of coloured pixels is in false colour, not just annotated.
 const COLOURED_SHARE_MAX: f64 = 0.05;
 /// The widest coloured line that is interpolated, in pixels.
 const LINE_MAX: usize = 6;
-/// The thinnest bar, and the least air next to one, in pixels.
+/// The minimum thickness of a bar, and of the air next to it, in pixels.
 const BAR_MIN: usize = 4;
 
 /// An edge of the image.
@@ -23,7 +25,7 @@ pub(super) enum Edge {
     Right,
 }
 
-/// The grey values, row after row, on a scale of 16 bits.
+/// Converts an image to 16-bit grey values in row-major order, removing coloured marks.
 pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<Vec<u16>, ScanError> {
     if has_varying_alpha(&image) {
         let detail = "the alpha channel was not read; if it holds a second energy, export that as a file of its own";
@@ -65,7 +67,7 @@ pub(super) fn grey(image: DynamicImage, findings: &mut Vec<Finding>) -> Result<V
     Ok(pixels)
 }
 
-/// The grey value of each RGB pixel, and whether it is coloured. `widen` gives a channel 16 bits.
+/// Returns the grey value of each RGB pixel and a mask of the coloured pixels. `widen` converts a channel to 16 bits.
 fn without_colour<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (Vec<u16>, Vec<bool>) {
     let (rgb, _) = channels.as_chunks::<3>();
     let (mut pixels, mut coloured) = (vec![0; rgb.len()], vec![false; rgb.len()]);
@@ -73,8 +75,8 @@ fn without_colour<T: Copy>(channels: &[T], widen: impl Fn(T) -> u16) -> (Vec<u16
         let [red, green, blue] = rgb.map(&widen);
         let (low, high) = (red.min(green), red.max(green));
         *coloured = high.max(blue) - low.min(blue) > COLOURED;
-        // The median keeps the grey levels of the file, which a mean would fill in with chroma noise. A coloured area may
-        // cover anything, so it is as dark as it can be.
+        // Use the median channel, because a mean would turn chroma noise into grey levels that the file does not have.
+        // A coloured area could hide anything, so use its darkest channel.
         *pixel = if *coloured {
             low.min(blue)
         } else {
@@ -92,7 +94,8 @@ fn has_varying_alpha(image: &DynamicImage) -> bool {
     image.color().has_alpha() && varies()
 }
 
-/// The value between the nearest grey pixels on opposite sides; none if they are more than [`LINE_MAX`] apart in every direction.
+/// Interpolates a coloured pixel from the nearest grey pixels on opposite sides. Returns `None` if the coloured area is
+/// wider than [`LINE_WIDTH_MAX`] in every direction.
 fn across_line(pixels: &[u16], coloured: &[bool], width: usize, at: usize) -> Option<u16> {
     let nearest = |right: isize, down: isize| {
         (1..=LINE_MAX).find_map(|steps| {
@@ -113,8 +116,8 @@ fn across_line(pixels: &[u16], coloured: &[bool], width: usize, at: usize) -> Op
 }
 
 impl Scan {
-    /// Cuts off a band of one grey level that runs along a whole edge, and at the sides has text. It must border on air: one that
-    /// touches the vehicle may be a part of it.
+    /// Crops a caption bar or border: a band of one grey level along a whole edge. Bands on the left or right must
+    /// contain text. The band must border on air, because a band that touches the vehicle may be part of it.
     pub(super) fn cut_bar(&mut self, edge: Edge, findings: &mut Vec<Finding>) {
         let Some(thickness) = self.bar(edge) else { return };
         let (width, height) = (self.width as usize, self.height as usize);
@@ -151,7 +154,7 @@ impl Scan {
         if lines < 4 * BAR_MIN || length == 0 {
             return None;
         }
-        // Some lines from the middle, which no bar reaches.
+        // Estimate the air level from lines in the middle of the image, which no bar reaches.
         let middle = (lines / 4..lines * 3 / 4).step_by(lines.div_ceil(64));
         let air = open_beam(&Vec::from_iter(middle.flat_map(line)));
         let share = |depth: usize, level: u16, tolerance: u16| {
@@ -166,12 +169,12 @@ impl Scan {
         // Text covers less than two thirds of a line, and leaves some lines free.
         let thickness = (0..=lines / 4).find(|depth| share(*depth, level, flat) < 1.0 / 3.0)?;
         let has_margin = (0..thickness).any(|depth| share(depth, level, flat) > 0.98);
-        // Scanners pad their images at the sides, which does no harm.
+        // A side band without text is harmless padding added by the scanner.
         let has_text = (0..thickness.saturating_sub(BAR_MIN)).any(|depth| share(depth, level, air / 4) < 0.98);
         if matches!(edge, Edge::Left | Edge::Right) && !has_text {
             return None;
         }
-        // Wheels stand on the bottom edge.
+        // Require less air at the bottom edge, where the wheels are.
         let air_min = if edge == Edge::Bottom { 0.5 } else { 0.85 };
         let borders_air = (1..=BAR_MIN).all(|beyond| share(thickness + beyond, air, like_air) >= air_min);
         (thickness >= BAR_MIN && has_margin && borders_air).then_some(thickness)

@@ -1,4 +1,4 @@
-//! What an image file holds besides its first image, which is all that the decoders read.
+//! Detects content beyond the first image in a file, which the decoders would silently ignore.
 
 use image::ImageFormat;
 use portcullis_domain::finding::{Finding, FindingCode};
@@ -8,11 +8,11 @@ use super::{ScanError, jpeg};
 
 const PNG_MAGIC: &[u8] = b"\x89PNG\r\n\x1a\n";
 const JPEG_MAGIC: &[u8] = b"\xff\xd8\xff";
-/// A TIFF file with more directories than this is not followed further.
+/// A TIFF file with more directories is rejected.
 const DIRECTORIES_MAX: usize = 64;
 
-/// Refuses a file with a further page, frame or appended image, and reports other unread content. The decoder has read the file
-/// up to `decoded`.
+/// Rejects a file with an extra page, frame or appended image, and returns a finding for other unread content.
+/// `decoded_len` is the number of bytes that the decoder consumed.
 pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Result<Option<Finding>, ScanError> {
     let end = match format {
         ImageFormat::Tiff => return tiff(bytes),
@@ -32,7 +32,8 @@ pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Resu
     Ok(Some(Finding::new(FindingCode::ElementUnused, "file", detail)))
 }
 
-/// Whether a PNG or TIFF file starts anywhere. Their beginnings are too long to occur in pixels by chance.
+/// Returns whether `bytes` contains a PNG or TIFF header at any offset. These headers are too long to occur in pixel
+/// data by chance.
 fn has_image(bytes: &[u8]) -> bool {
     (0..bytes.len()).map(|at| &bytes[at..]).any(|rest| {
         let first_tag = |tiff: Tiff<'_>| tiff.number(tiff.first()?.checked_add(tiff.count_size())?, 2);
@@ -72,7 +73,7 @@ pub(super) fn tiff_chunks(bytes: &[u8]) -> Option<(usize, impl Iterator<Item = &
     Some((*tiff.values(Tiff::COMPRESSION)?.first()?, chunks))
 }
 
-/// Each page of a TIFF file with two as a file of its own; none for any other file.
+/// Splits a two-page TIFF file into two single-page files. Returns `None` for any other file.
 pub(crate) fn two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
     let (bytes, None) = decompress(bytes).ok()? else {
         return None;
@@ -97,7 +98,7 @@ fn tiff(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
     let mut directories = Vec::from_iter(tiff.first());
     let mut read = 0;
     while let Some(&at) = directories.get(read) {
-        // A directory that cannot be read may be a page of a file that was cut short.
+        // An unreadable directory may be another page of a truncated file.
         let (is_preview, further) = tiff.directory(at).ok_or(ScanError::SeveralImages)?;
         directories.extend(further);
         if directories.len() > DIRECTORIES_MAX || (directories.len() > 1 && is_preview == (read == 0)) {
@@ -118,7 +119,7 @@ fn tiff(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {
 struct Tiff<'a> {
     bytes: &'a [u8],
     little_endian: bool,
-    /// Bytes of an offset: 4, or 8 in BigTIFF.
+    /// The size of an offset in bytes: 4, or 8 in BigTIFF.
     wide: usize,
 }
 
@@ -126,7 +127,7 @@ impl<'a> Tiff<'a> {
     const SUBFILE_TYPE: usize = 254;
     const SUB_DIRECTORIES: usize = 330;
     const COMPRESSION: usize = 259;
-    /// The offsets and byte counts of strips, and of tiles.
+    /// The `(offsets, byte counts)` tags for strips and for tiles.
     const CHUNK_TAGS: [(usize, usize); 2] = [(273, 279), (324, 325)];
 
     fn of(bytes: &'a [u8]) -> Option<Self> {
@@ -184,7 +185,8 @@ impl<'a> Tiff<'a> {
             .collect()
     }
 
-    /// Whether the directory is of a reduced copy of another image, and the directories that it points to.
+    /// Parses the directory at `at`. Returns whether it describes a reduced-resolution preview, and the offsets of the
+    /// directories that it links to.
     fn directory(self, at: usize) -> Option<(bool, Vec<usize>)> {
         let count = self.number(at, self.count_size())?;
         let (mut entry, mut is_preview, mut further) = (at + self.count_size(), false, Vec::new());
@@ -192,7 +194,7 @@ impl<'a> Tiff<'a> {
             let value = entry + 4 + self.wide;
             match self.number(entry, 2)? {
                 Self::SUBFILE_TYPE => is_preview = self.number(value, 4)? & 1 == 1,
-                // Several are not followed.
+                // Multiple sub-directories are not supported.
                 Self::SUB_DIRECTORIES if self.number(entry + 4, self.wide)? > 1 => return None,
                 Self::SUB_DIRECTORIES => further.push(self.number(value, self.wide)?),
                 _ => {}

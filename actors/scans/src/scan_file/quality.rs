@@ -1,6 +1,7 @@
-//! The defects that keep an image from counting as clean, and the checks of its grey range.
+//! Defines the defects that prevent an image from counting as clean, and checks an image's grey range.
 //!
-//! Levels are shares of the open beam. The limits leave a margin of about two to the 169 real scans of `docs/measurements.md`.
+//! Levels are fractions of the open-beam level. The limits have a safety factor of about two over the 169 real scans in
+//! `docs/measurements.md`.
 
 use std::ops::Range;
 
@@ -22,7 +23,7 @@ const SATURATED_SHARE_MAX: f64 = 0.75;
 /// The grey range is estimated from at least this many pixels.
 const SAMPLES_MIN: usize = 100_000;
 
-/// Why an image could have failed to show a threat. Coordinates are those of the file.
+/// A defect that could hide a threat. Positions are in file coordinates.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Defect {
     #[error(transparent)]
@@ -51,10 +52,10 @@ pub(crate) enum Defect {
 }
 
 impl Scan {
-    /// Checks the black level, the number of levels and the white level. `open` is the grey level of air.
+    /// Checks the black level, the number of grey levels and the white level.
     pub(super) fn grey_defect(&self, open: u16) -> Option<Defect> {
         let (width, height) = (self.width as usize, self.height as usize);
-        // Dead rows, borders and columns without beam are black however pale the vehicle is.
+        // Exclude dead rows, borders and beam-off columns, which are black even in a washed-out image.
         let is_lit = |pixel: &u16| *pixel > open / 4;
         let step = (self.pixels.len() / SAMPLES_MIN).isqrt().max(1);
         let rows = (0..height).step_by(step).map(|index| self.row(index));
@@ -78,7 +79,7 @@ impl Scan {
         };
         let relative = |level: u16| f64::from(level) / f64::from(open);
         let (black, dark, dense) = (quantile(0.0005)?, quantile(0.005)?, quantile(0.02)?);
-        // The interpreter reports that an image of air has no container.
+        // An image of only air is not defective. The interpreter reports the missing container.
         if relative(black) > 0.96 {
             return None;
         }
@@ -96,11 +97,11 @@ impl Scan {
     }
 }
 
-/// Whether the upper rows of an image have a roof, and are mostly saturated below it.
+/// Returns whether the upper rows of an image show a roof with mostly saturated pixels below it.
 fn is_overexposed(rows: &[&[u16]], columns: &[usize], open: u16, white: u16) -> bool {
     let mut has_roof = vec![false; columns.len()];
     let (mut inside, mut saturated) = (0, 0);
-    // A line across the whole image is no roof.
+    // Skip lines that span the whole image, since they cannot be a roof.
     for row in rows
         .iter()
         .filter(|row| covered_share(columns.iter().map(|at| &row[*at]), open) < 0.98)

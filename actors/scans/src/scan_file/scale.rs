@@ -1,32 +1,35 @@
-//! The pixel size of a scan, from the container in it.
+//! Derives a scan's pixel size from the container that it shows.
 //!
-//! Pixels are not square: the speed of the vehicle sets their width. So length and height are each scaled to the nominal size,
-//! and the aspect ratio says little about that size. The door frame does: it is equally deep on every box.
+//! Pixels are not square, because their width depends on the vehicle's speed. Length and height are therefore scaled to
+//! the nominal size separately, and the aspect ratio is a poor indicator of that size. The door frame is used instead,
+//! since it has the same depth on every container.
 
 use portcullis_detectors::radiography::{Corners, HEIGHT_MAX_UM, LENGTH_MAX_UM, Outline, PITCH_UM, SizeType};
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
 use super::{Geometry, OutlineCache, Pitch, Scan, ScanError};
 
-/// To find the container, the image is first taken for a vehicle of this length and height, micrometres.
+/// The `(length, height)` initially assumed for the image in order to locate the container.
 const VEHICLE_UM: (u32, u32) = (17_000_000, 4_400_000);
-/// A door frame of about 15 cm is 2.5 % of a 20-foot box and 1.25 % of a 40-foot one. This share lies between them, and an end
-/// frame of more than the second is a reefer unit.
+/// A door frame of about 15 cm is 2.5 % of a 20-foot container and 1.25 % of a 40-foot container. This threshold
+/// separates the two. An end frame deeper than `DOOR_SHARE_MAX` is a reefer unit.
 const DOOR_SHARE_SHORT: f64 = 0.018;
 const DOOR_SHARE_MAX: f64 = 0.042;
-/// An end frame is looked for within this share of the length, and between these shares of the height.
+/// The search region for an end frame: its depth as a fraction of the length, and (below) its rows as fractions of the
+/// height.
 const END_REACH: f64 = 0.06;
 const END_ROWS: (f64, f64) = (0.05, 0.25);
-/// A 40-foot box takes at least this share of the width of an image, which else would be longer than any vehicle.
+/// A 40-foot container fills at least this share of the image width. Otherwise the image would be longer than any
+/// vehicle.
 const LONG_SHARE_MIN: f64 = 0.45;
-/// A box with an end outside the image is taken to show at most this share of its length, in pixels at most so many times as wide
-/// as high.
+/// Assumptions for a container with one end outside the image:
+/// `(maximum visible fraction of its length, maximum pixel width-to-height ratio)`.
 const CUT_OFF: (f64, f64) = (0.85, 2.0);
-/// A box that takes this share of the width of an image has both ends outside it.
+/// A container that fills this share of the image width has both ends outside the image.
 const CROPPED_SHARE: f64 = 0.98;
 
 impl Scan {
-    /// The pixel size: as stated, and else as the container's size gives it.
+    /// Returns the pixel size from `geometry`, deriving any missing value from the container's nominal size.
     pub(super) fn pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<Pitch, ScanError> {
         let stated = [geometry.column_um, geometry.row_um].map(|um| um.map(|um| um.saturating_mul(self.binning)));
         let [column_um, row_um] = match stated {
@@ -63,14 +66,15 @@ impl Scan {
             Some(code) => code,
             None => self.size_type_of(geometry, &outline, outlines),
         };
-        // The floor is found more exactly once the scale is about right.
+        // Locate the container again, because the floor is found more precisely once the scale is roughly correct.
         let [column_um, row_um] = self.nominal_pitch(&outline, code)?;
         let closer = outlines.locate(self, geometry, Pitch { column_um, row_um });
         let closer = closer.ok().filter(|closer| closer.boxes.len() == outline.boxes.len());
         self.nominal_pitch(&closer.unwrap_or(outline), code)
     }
 
-    /// The distances of columns and rows at which the boxes have the size of this code, micrometres.
+    /// Returns the column and row spacing, in micrometres, at which the outlined containers have the nominal size of
+    /// `code`.
     fn nominal_pitch(&self, outline: &Outline, code: &str) -> Result<[u32; 2], ScanError> {
         let nominal = SizeType(code).length_mm().zip(SizeType(code).inner_height_mm());
         let (length_mm, height_mm) = nominal.ok_or_else(|| ScanError::Geometry {
@@ -84,20 +88,20 @@ impl Scan {
         let column_mm = match outline.whole {
             true => column_mm,
             false if columns >= CROPPED_SHARE * f64::from(self.width) => return Err(ScanError::Cropped),
-            // Stretching a part to the nominal length would pass it off as the whole container.
+            // Scaling the visible part to the nominal length would make it look like the whole container.
             false => (CUT_OFF.0 * column_mm).min(CUT_OFF.1 * row_mm),
         };
         Ok([column_mm, row_mm].map(|mm| (mm * 1_000.0).round() as u32))
     }
 
-    /// The size and type that the image suggests; none if it shows no container.
+    /// Infers the size and type code. Returns `None` if the image shows no container.
     pub(super) fn likeliest_size_type(&self, geometry: &Geometry) -> Option<&'static str> {
         let outlines = OutlineCache::default();
         let outline = outlines.locate(self, geometry, self.rough_pitch()).ok()?;
         Some(self.size_type_of(geometry, &outline, &outlines))
     }
 
-    /// How many containers it shows, up to two.
+    /// Returns the number of containers in the image, up to two.
     pub(crate) fn containers(&self, outlines: &OutlineCache) -> usize {
         let outline = outlines.locate(self, &Geometry::default(), self.rough_pitch());
         outline.map_or(0, |outline| outline.boxes.len())
@@ -111,7 +115,8 @@ impl Scan {
         }
     }
 
-    /// Of 20-foot boxes most have the standard height, and of 40-foot ones most are high cubes.
+    /// Infers the size and type code from an outline. Assumes the most common heights: standard for 20-foot containers
+    /// and high cube for 40-foot containers.
     fn size_type_of(&self, geometry: &Geometry, outline: &Outline, outlines: &OutlineCache) -> &'static str {
         let long = match outline.boxes.as_slice() {
             [corners] => {
@@ -130,14 +135,14 @@ impl Scan {
         }
     }
 
-    /// The depth of the door frame, which is the heavier end, as a share of the length of the box.
+    /// Returns the depth of the door frame, taken to be the denser end, as a fraction of the container's length.
     fn door_share(&self, corners: &Corners) -> f64 {
         let (columns, rows) = size(corners);
         let reach = (END_REACH * columns).ceil() as i64;
         let of_end = |top: (u32, u32), bottom: (u32, u32), inwards: i64| {
             let lean = (f64::from(bottom.0) - f64::from(top.0)) / rows;
             let down = (END_ROWS.0 * rows) as u32..=(END_ROWS.1 * rows) as u32;
-            // Attenuation at each distance from the end, from a little outside of it.
+            // The attenuation at each distance from the end, starting slightly outside the container.
             let profile = (-reach / 4..reach).map(|depth| {
                 let at = |row: u32| {
                     let column = i64::from(top.0) + inwards * depth + (lean * f64::from(row)).round() as i64;
@@ -156,7 +161,7 @@ impl Scan {
             .map_or(DOOR_SHARE_MAX, |(_, share)| share)
     }
 
-    /// The negative logarithm of the transmission of a pixel; outside the image is air.
+    /// Returns the negative logarithm of a pixel's transmission. Pixels outside the image count as air.
     fn attenuation(&self, column: i64, row: u32) -> f64 {
         if !(0..i64::from(self.width)).contains(&column) || row >= self.height {
             return 0.0;
@@ -166,7 +171,7 @@ impl Scan {
     }
 }
 
-/// Columns along the roof, and rows from there to the floor.
+/// Returns a container's `(length, height)` in pixels.
 fn size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64) {
     (
         f64::from(top_right.0.abs_diff(top_left.0).max(1)),
@@ -174,7 +179,8 @@ fn size([top_left, top_right, _, bottom_left]: &Corners) -> (f64, f64) {
     )
 }
 
-/// The height of the highest value above the last one, and the width of that peak at a quarter of its height.
+/// Returns the height of the profile's peak relative to its last value, and the peak's width at a quarter of that
+/// height.
 fn peak(profile: &[f64]) -> (f64, f64) {
     let Some((top, highest)) = profile.iter().enumerate().max_by(|a, b| a.1.total_cmp(b.1)) else {
         return (0.0, 0.0);

@@ -12,7 +12,7 @@ use super::decode::GZIP_MAGIC;
 
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// Returns a suffix for the file's name and its new content; `None` if it cannot be made to fit.
+/// Returns a file name suffix and the new content, or `None` if the file cannot be made to fit.
 pub(crate) fn shrink(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<u8>)> {
     let fits = |content: &Vec<u8>| content.len() <= bytes_max;
     let lossless = gzipped(file, bytes_max).filter(fits).map(|content| (".gz", content));
@@ -30,10 +30,11 @@ fn gzipped(file: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
     encoder.finish().ok()
 }
 
-/// Replaces each group of pixels that the analysis would bin by its mean. The dimensions stay, and so does the pixel size.
+/// Re-encodes the image as PNG, replacing each block of pixels that the analysis would bin with its mean. The
+/// dimensions and pixel size are unchanged.
 fn binned(file: &[u8]) -> Option<Vec<u8>> {
     let (scan, (width, height)) = Scan::decode(file, &mut Vec::new()).ok()?;
-    // Encoding it again would hide the damage.
+    // Re-encoding a damaged file would hide the damage.
     if scan.defect.is_some() {
         return None;
     }

@@ -1,24 +1,24 @@
-//! Many normal values, most of them for one multiplication each: by layers of equal area under the bell (Marsaglia and Tsang,
-//! Journal of Statistical Software 5 (2000) 8, with the layer chosen by other bits than the value).
+//! Fast normal sampling with the ziggurat method, which needs one multiplication for most samples (Marsaglia and Tsang,
+//! Journal of Statistical Software 5 (2000) 8). This version uses separate random bits for the layer and the value.
 
 use std::sync::OnceLock;
 
 use super::Noise;
 
 const LAYERS: usize = 256;
-/// Where the lowest layer ends and the tail begins, so that all layers have one area.
+/// The x at which the base layer's tail begins, chosen so that all layers have equal area.
 const TAIL: f64 = 3.654_152_885_361_009;
 
-/// A normal distribution with mean 0 and standard deviation 1, for whoever draws thousands.
+/// A standard normal sampler for callers that need thousands of samples.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Normal(&'static Layers);
 
-/// From the lowest layer up.
+/// The ziggurat tables, indexed from the base layer up.
 #[derive(Debug)]
 struct Layers {
-    /// Half the width of each; that of the lowest as if its tail were a part of the rectangle.
+    /// The half-width of each layer. The base layer is widened to include the area of the tail.
     widths: [f64; LAYERS + 1],
-    /// Height of the bell there.
+    /// The unnormalised density at each half-width.
     heights: [f64; LAYERS + 1],
 }
 
@@ -50,14 +50,14 @@ impl Normal {
         Self(LAYERS.get_or_init(Layers::new))
     }
 
-    /// One value.
+    /// Draws one sample.
     #[inline]
     pub(crate) fn draw(self, noise: &mut Noise) -> f64 {
         let Layers { widths, heights } = self.0;
         loop {
             let bits = noise.bits();
             let layer = bits as usize % LAYERS;
-            // Uniform in -1 to 1 by the upper 53 bits.
+            // The upper 53 bits give a uniform value between -1 and 1.
             let x = ((bits >> 11) as f64 / (1_u64 << 52) as f64 - 1.0) * widths[layer];
             if libm::fabs(x) < widths[layer + 1] {
                 return x;
@@ -73,7 +73,7 @@ impl Normal {
     }
 }
 
-/// A value of the tail (Marsaglia, Technometrics 6 (1964) 101).
+/// Samples from the tail (Marsaglia, Technometrics 6 (1964) 101).
 #[cold]
 fn beyond(noise: &mut Noise) -> f64 {
     loop {

@@ -1,12 +1,13 @@
-//! Counts: by multiplying uniforms when their mean is small, else by transformed rejection (Hörmann 1993, PTRS).
+//! Poisson sampling, by multiplying uniform variates for small means and by transformed rejection otherwise (Hörmann
+//! 1993, PTRS).
 
 use super::Noise;
 
-/// A Poisson distribution. What follows from its mean is worked out once, for whoever draws many counts of one mean.
+/// A Poisson distribution with precomputed constants, for drawing many samples with the same mean.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Poisson {
     mean: f64,
-    /// e to the minus mean, where that is used.
+    /// Set only for the multiplication method.
     least: f64,
     a: f64,
     b: f64,
@@ -15,10 +16,10 @@ pub(super) struct Poisson {
 }
 
 impl Poisson {
-    /// Below this mean, uniforms are multiplied.
+    /// Smaller means use the multiplication method.
     const SMALL: f64 = 10.0;
 
-    /// The distribution with this mean; nothing but 0 if it is not positive.
+    /// Creates the distribution. If `mean` is not positive, every sample is 0.
     pub(super) fn new(mean: f64) -> Self {
         let mean = if mean > 0.0 { mean } else { 0.0 };
         let b = 0.931 + 2.53 * libm::sqrt(mean);
@@ -32,7 +33,7 @@ impl Poisson {
         }
     }
 
-    /// One count.
+    /// Draws one sample.
     pub(super) fn draw(&self, noise: &mut Noise) -> u64 {
         if self.mean <= 0.0 {
             return 0;
@@ -53,7 +54,7 @@ impl Poisson {
             let us = 0.5 - libm::fabs(u);
             let k = (2.0 * a / us + b) * u + mean + 0.43;
             if us >= 0.07 && v <= self.v_r {
-                // Above 0 this near to the mean, so that cutting off is rounding down.
+                // `k` is above 0 this close to the mean, so truncation equals `floor`.
                 return k as u64;
             }
             let k = libm::floor(k);
@@ -68,7 +69,7 @@ impl Poisson {
     }
 }
 
-/// ln k! for a whole k: exact products below 10, Stirling's series above (error below 1e-10).
+/// Returns ln k! for an integer k, from a table below 10 and from Stirling's series otherwise (error below 1e-10).
 fn log_factorial(k: f64) -> f64 {
     const SMALL: [f64; 10] = [1.0, 1.0, 2.0, 6.0, 24.0, 120.0, 720.0, 5_040.0, 40_320.0, 362_880.0];
     const HALF_LOG_TWO_PI: f64 = 0.918_938_533_204_672_7;

@@ -1,4 +1,5 @@
-//! Normal values by the million, for pixels: five from each draw, by a table of quantiles that ends at 3.7 standard deviations.
+//! Bulk normal sampling for pixel noise. Each 64-bit draw yields five samples from a quantile table, which is truncated
+//! at 3.7 standard deviations.
 
 use std::f64::consts::SQRT_2;
 use std::sync::OnceLock;
@@ -21,7 +22,7 @@ pub(crate) fn fill_normal(noise: &mut Noise, values: &mut [f32]) {
     }
 }
 
-/// The value below which this share lies, by bisection.
+/// Computes a standard normal quantile by bisection.
 fn quantile(share: f64) -> f64 {
     let (mut low, mut high) = (-4.0, 4.0);
     for _ in 0..20 {

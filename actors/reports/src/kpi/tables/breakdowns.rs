@@ -14,7 +14,6 @@ use crate::stats::Rate;
 
 /// Days without a container get a row, unless there would be more rows than this.
 const DAYS_FILLED_MAX: u64 = 1000;
-/// The most vessel calls that get a row.
 const CALLS_MAX: usize = 100;
 
 pub(super) fn daily(tally: &Tally) -> Section {
@@ -140,17 +139,17 @@ pub(super) fn sensors(tally: &Tally) -> Section {
             Column::new(
                 "measurements",
                 "Measurements",
-                "Pieces of evidence that recommendations rest on.",
+                "Pieces of evidence used in recommendations.",
             ),
             Column::new(
                 "degraded",
                 "Degraded",
-                "Those with reservations about their quality, of all measurements.",
+                "The share of measurements with reduced quality.",
             ),
             Column::new(
                 "shielded",
                 "Could not see",
-                "Those that were shielded or unusable, of all measurements.",
+                "The share of measurements that were shielded or unusable.",
             ),
         ],
         rows: rows.collect(),

@@ -131,7 +131,7 @@ pub(super) fn misses(tallies: &[Tally]) -> Section {
     table.row(
         "detection_rate",
         "Detection rate",
-        "Threats found, of the estimated threats. It takes five finds in the random sample.",
+        "Threats found, of the estimated threats. Requires five finds in the random sample.",
         &|t| t.misses.detection_rate(),
     );
     table.row(
@@ -155,7 +155,7 @@ pub(super) fn misses(tallies: &[Tally]) -> Section {
     table.count("not_covered", "Containers not covered", "All others.", &|t| {
         t.misses.uncovered
     });
-    table.count("without_outcome", "Due without an outcome", "Due for an examination, and still waiting or let go without one. The estimates take them to be like those examined.", &|t| t.misses.without_outcome());
+    table.count("without_outcome", "Due without an outcome", "Due for an examination, and still waiting or released without one. The estimates assume that they resemble those examined.", &|t| t.misses.without_outcome());
     table.section
 }
 
@@ -192,7 +192,7 @@ pub(super) fn throughput(tallies: &[Tally]) -> Section {
 }
 
 pub(super) fn times(tallies: &[Tally]) -> Section {
-    let note = "These are components of release time: the log knows when a container was ready, not when it arrived. Open cases \
+    let note = "These are components of release time: the log records when a container was ready, not when it arrived. Open cases \
                 have no time yet. Intervals treat containers as independent, so they are too narrow when queues are long.";
     let mut table = Metrics::new(tallies, "times", "Waiting and release times", &[note]);
     let mut rows = |id: &str, title: &str, definition: &str, of: fn(&Tally) -> &Durations| {
@@ -343,16 +343,16 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
     table.count(
         "concluded",
         "Through a lane or scanner",
-        "It has a recommendation.",
+        "Containers with a recommendation.",
         &|t| t.counts.concluded,
     );
     table.count(
         "scanned",
         "Scanned",
-        "It has a recommendation, and not only from the passive sensors.",
+        "Containers with a recommendation based on more than the passive sensors.",
         &|t| t.volume.scanned,
     );
-    table.count("observed", "Observed", "An observe-only lane assessed it.", &|t| {
+    table.count("observed", "Observed", "Assessed by an observe-only lane.", &|t| {
         t.counts.observed
     });
     for (tier, word) in [
@@ -380,19 +380,19 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         "Held for cause, and released with nothing found.",
         &|t| t.false_holds.events,
     );
-    table.count("examined", "Examined", "It has an examination record.", &|t| {
+    table.count("examined", "Examined", "Containers with an examination record.", &|t| {
         t.volume.examined
     });
     table.count(
         "found",
         "With a find",
-        "Its latest examination record has a find.",
+        "Containers whose latest examination record has a find.",
         &|t| t.volume.found,
     );
-    table.count("released", "Released", "It is released, or left as released.", &|t| {
+    table.count("released", "Released", "Currently released, or departed after release.", &|t| {
         t.counts.released
     });
-    table.count("seized", "Seized", "It is seized, or left as seized.", &|t| {
+    table.count("seized", "Seized", "Currently seized, or departed after seizure.", &|t| {
         t.counts.seized
     });
     table.section

@@ -1,4 +1,4 @@
-//! The sections of the KPI report, with the definition of every figure.
+//! Builds the sections of the KPI report, including the definition of each metric.
 
 mod breakdowns;
 mod metrics;

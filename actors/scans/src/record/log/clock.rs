@@ -1,4 +1,4 @@
-//! The times of a portal's lines, which often lack a date and a time zone.
+//! Resolves the timestamps in a portal's daily file, which often lack a date and a time zone.
 
 use jiff::civil::{Date, Time};
 use jiff::tz::{Offset, TimeZone};
@@ -10,14 +10,15 @@ use crate::record::names::date_in;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 const DAY_MS: i64 = 24 * HOUR_MS;
-/// A larger step back starts a new day. A smaller one is a corrected clock, or the end of daylight saving time.
+/// A larger backward jump means that a new day has started. A smaller jump is a clock correction or the end of daylight
+/// saving time.
 const STEP_BACK_MAX_MS: i64 = 2 * HOUR_MS;
 /// A portal's clock may be this far ahead of the file server's.
 const CLOCK_LEAD_MAX_MS: i64 = 2 * HOUR_MS;
 /// Lines this close to midnight may be out of order, or in the next day's file.
 const MIDNIGHT_MARGIN_MS: i64 = 5 * MINUTE_MS;
 
-/// A time as it is written: `15-05-05.173`, `15:05:05` or `2016-06-01 15:05:05.173 -07`.
+/// A timestamp as it appears in the file: `15-05-05.173`, `15:05:05` or `2016-06-01 15:05:05.173 -07`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WrittenTime {
     date: Option<Date>,
@@ -25,17 +26,18 @@ pub(super) struct WrittenTime {
     offset: Option<Offset>,
 }
 
-/// A written time with its place in the file.
+/// A raw timestamp with context from the preceding lines.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LineTime {
     written: WrittenTime,
     /// The number of midnights since the first line.
     day: i64,
-    /// The clock was set back earlier on this day, so an hour that occurs twice is the second one.
+    /// Whether the clock was set back earlier on this day. If so, an ambiguous local time resolves to its second
+    /// occurrence.
     was_set_back: bool,
 }
 
-/// Follows the times of one file.
+/// Tracks the current time while a file is read line by line.
 #[derive(Debug, Clone)]
 pub(super) struct Clock {
     zone: Option<TimeZone>,
@@ -79,7 +81,7 @@ impl WrittenTime {
 }
 
 impl LineTime {
-    /// By the portal's clock.
+    /// Returns the milliseconds since `earlier`, according to the portal's clock.
     pub(super) fn ms_since(self, earlier: Self) -> i64 {
         (self.day - earlier.day) * DAY_MS + self.written.ms_of_day() - earlier.written.ms_of_day()
     }
@@ -102,7 +104,7 @@ impl Clock {
     pub(super) fn advance(&mut self, mut written: WrittenTime) {
         let (mut day, mut was_set_back) = (0, false);
         if let Some(latest) = self.latest {
-            // A torn line may lack only its offset.
+            // A truncated line may be missing only its UTC offset, so reuse the previous offset.
             written.offset = written.offset.or(latest.written.offset);
             let step_ms = written.ms_of_day() - latest.written.ms_of_day();
             day =
@@ -121,7 +123,7 @@ impl Clock {
         self.zone.is_none() && self.latest.is_some_and(|latest| latest.written.offset.is_none())
     }
 
-    /// Milliseconds since 1970; none if the result is implausible.
+    /// Converts a line's time to milliseconds since 1970. Returns `None` if the result is implausible.
     pub(super) fn resolve(&self, at: LineTime, modified_ms: u64) -> Option<u64> {
         let zone = at
             .written
@@ -144,7 +146,7 @@ impl Clock {
             .filter(|ms| *ms >= EARLIEST_TIME_MS)
     }
 
-    /// The date of the file's first line.
+    /// Infers the date of the file's first line.
     fn first_date(&self, zone: &TimeZone, modified_ms: i64) -> Option<Date> {
         let (first, latest) = (self.first?, self.latest?);
         let limit = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
@@ -154,8 +156,8 @@ impl Clock {
                 -latest.day - i64::from(latest.written.time > limit.time()),
             );
         };
-        // A file may start with the last lines of the day before. Otherwise they would be in the future, or most of the file
-        // would be of another day than its name.
+        // A file may start with the last lines of the previous day. Assume so if those lines would otherwise be in the
+        // future, or if most of the file would fall after the date in its name.
         let starts_early = first.written.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
             && (named.to_datetime(first.written.time) > limit || latest.ms_since(first) > DAY_MS / 2);
         add_days(named, -i64::from(starts_early))

@@ -6,11 +6,11 @@ use portcullis_domain::text_file::{Marked, UnicodeForm};
 /// A longer line is split, which bounds the memory for a damaged file.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
-/// Lines end with LF, CR or both. Blank lines are counted and skipped.
+/// An incremental line splitter. Lines end with LF, CR or CRLF. Blank lines are counted but not emitted.
 #[derive(Debug, Clone)]
 pub(super) struct Lines {
     form: UnicodeForm,
-    /// For lines that are not Unicode.
+    /// The fallback encoding for lines that are not valid UTF-8.
     legacy: &'static Encoding,
     partial: Vec<u8>,
     finished: u64,
@@ -48,7 +48,7 @@ impl Lines {
         }
     }
 
-    /// Emits the current line as it is.
+    /// Emits the buffered line, even if it is incomplete.
     pub(super) fn flush(&mut self, mut emit: impl FnMut(u64, &str)) {
         let encoding = match self.form {
             UnicodeForm::Utf16Little => UTF_16LE,

@@ -1,4 +1,4 @@
-//! Logs: files to which a device appends one record after another. They are a portal's daily file, and the CSV table of a
+//! Reads device logs, which are files that a device appends records to: a portal's daily file, or the CSV table of a
 //! weighbridge or camera.
 //!
 //! The records do not depend on how the bytes are divided into reads, and their ids do not depend on the file's name.
@@ -22,10 +22,10 @@ use self::portal::PortalLog;
 use self::rows::Rows;
 use super::{GeneratedFile, Mapping, Record};
 
-/// A log is recognised by this many bytes at its start.
+/// The number of leading bytes used to detect a log's format.
 pub const LOG_HEAD_BYTES: usize = 16 << 10;
 
-/// Reads one log incrementally. Apart from records that have not been taken, its memory is bounded.
+/// Reads one log incrementally. Memory use is bounded, except for finished records that the caller has not yet taken.
 #[derive(Debug, Clone)]
 pub struct LogReader {
     lines: Lines,
@@ -41,18 +41,19 @@ enum Format {
 /// One pass or row of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogRecord {
-    /// Its first line, from 1.
+    /// The 1-based number of the record's first line.
     pub line: u64,
-    /// Its values. It always has an id, which identifies it among all records of its device.
+    /// The parsed values. The id is always set, and is unique among the device's records.
     pub record: Record,
-    /// Its lines, after the background or header that they need.
+    /// The record's source lines, preceded by the background lines or CSV header needed to interpret them.
     original: String,
-    /// None for a row.
+    /// The detector counts of a portal pass, or `None` for a CSV row.
     counts: Option<PassCounts>,
 }
 
 impl LogReader {
-    /// Returns a reader if `head`, the start of a file, is that of a log. The reader has not consumed `head`.
+    /// Returns a reader if `head`, the start of a file, is in a known log format. The caller must still push `head` to
+    /// the reader.
     pub fn recognise(head: &[u8], file_name: &str, mapping: Option<&Mapping>) -> Option<Self> {
         let lines = Lines::new(head, mapping.and_then(Mapping::legacy_encoding));
         let (mut probe, mut texts) = (lines.clone(), Vec::new());
@@ -69,12 +70,13 @@ impl LogReader {
         Some(Self { lines, format })
     }
 
-    /// Consumes the next bytes of the file. They may end anywhere.
+    /// Consumes the next chunk of the file. A chunk may end at any byte.
     pub fn push(&mut self, bytes: &[u8]) {
         self.lines.push(bytes, |number, text| self.format.push(number, text));
     }
 
-    /// Removes and returns the finished records. Call it at the file's end, because the modification time may date the last line.
+    /// Removes and returns the finished records. Call this only at end of file, because the last line's date may be
+    /// inferred from `modified_ms`.
     pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
         match &mut self.format {
             Format::Portal(log) => log.take(modified_ms),
@@ -82,7 +84,8 @@ impl LogReader {
         }
     }
 
-    /// The records that remain after [`Self::take`] if the file grows no more: a pass without its end, or a row without a line break.
+    /// Returns the records left after [`Self::take`], assuming that the file has stopped growing: a pass without an end
+    /// marker, or a row without a line break.
     pub fn unfinished(&self, modified_ms: u64) -> Vec<LogRecord> {
         let mut ended = self.clone();
         ended.lines.flush(|number, text| ended.format.push(number, text));
@@ -93,7 +96,7 @@ impl LogReader {
         ended.take(modified_ms)
     }
 
-    /// Whether times are read as UTC because neither the file nor the mapping has a time zone.
+    /// Returns whether times are read as UTC because neither the file nor the mapping has a time zone.
     pub fn assumes_utc(&self) -> bool {
         matches!(&self.format, Format::Portal(log) if log.clock.assumes_utc())
     }
@@ -109,7 +112,8 @@ impl Format {
 }
 
 impl LogRecord {
-    /// Its files besides [`Record::measurements`]: the original lines, and for a pass their N42 form.
+    /// Returns the files to store in addition to [`Record::measurements`]: the original lines and, for a pass, their
+    /// conversion to N42.
     pub fn files(&self) -> Vec<GeneratedFile> {
         let file = |name, kind, text: String| GeneratedFile {
             name,
@@ -129,7 +133,8 @@ impl LogRecord {
         ]
     }
 
-    /// Changes with its lines, and when a corrected mapping makes them readable. The file's name and date do not count.
+    /// Returns a digest that changes when the record's lines change or a corrected mapping makes them readable. It does
+    /// not depend on the file's name or date.
     pub fn digest(&self) -> Digest {
         let mut bytes = Vec::new();
         self.record.id.put(&mut bytes);

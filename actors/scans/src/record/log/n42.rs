@@ -46,8 +46,8 @@ struct Measurement {
 }
 
 impl Bank<'_> {
-    /// The portal rounds rates down, which would make a few neutrons a second look like a source. So each detector that counts
-    /// at all gets half a count per second more.
+    /// Converts background rates to counts. The portal rounds rates down, which would make a few neutrons per second
+    /// look like a source, so this adds 0.5 counts/s for every active detector.
     fn background_counts(&self) -> Option<[u64; DETECTORS]> {
         let rates = self.background?;
         Some(std::array::from_fn(|at| {
@@ -56,7 +56,8 @@ impl Bank<'_> {
         }))
     }
 
-    /// Start times are nominal: a line's own time is that of its arrival, and the first second arrives at once.
+    /// Returns the background and the samples with evenly spaced start times. Line timestamps are not used because they
+    /// are arrival times, and the first second of samples arrives in one burst.
     fn measurements(&self, start_ms: u64) -> impl Iterator<Item = Measurement> {
         let background = self.background_counts().map(|counts| Measurement {
             class: "Background",

@@ -24,9 +24,9 @@ const FAULTS: [(&str, &str); 3] = [
     ("GL", "the portal reports a low gamma background"),
     ("NH", "the portal reports a high neutron background"),
 ];
-/// A pass that has had no sample for this long has lost its end.
+/// After this long without a sample, the pass's end marker is assumed to be lost.
 const SAMPLE_GAP_MAX_MS: i64 = 5_000;
-/// A pass is split after a minute of samples, so that a truck that stops in the portal cannot delay its alarm any longer.
+/// A pass is split after a minute of samples. This bounds the alarm delay when a truck stops inside the portal.
 const PASS_SAMPLES_MAX: usize = 360;
 const PASS_BYTES_MAX: usize = 512 << 10;
 
@@ -78,7 +78,7 @@ impl<'a> Line<'a> {
             let values = cells.get(1..at)?.iter().map(|cell| cell.parse().ok());
             values.collect::<Option<Vec<u32>>>()?.try_into().ok()
         });
-        // After a crash, the next line continues a torn one.
+        // After a crash, a new line may be appended directly to a truncated line, so also look for alarm tags mid-line.
         let is_count = |cell: &&str| cell.parse::<u32>().is_ok();
         let is_embedded = |tag| {
             cells
@@ -102,7 +102,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Whether a line has a portal's counts and their time.
+/// Returns whether the line contains portal counts and a timestamp.
 pub(super) fn is_measurement(text: &str) -> bool {
     Line::parse(text).is_measurement()
 }
@@ -120,7 +120,8 @@ impl PortalLog {
 
     pub(super) fn push(&mut self, number: u64, text: &str) {
         let line = Line::parse(text);
-        // A torn alarm line belongs to the open pass, but ends with the time of the line that was written after the crash.
+        // A truncated alarm line belongs to the open pass, but ends with the timestamp of the line appended after the
+        // crash.
         let may_be_torn = self.open.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
         if let Some(time) = line
             .time
@@ -181,7 +182,8 @@ impl PortalLog {
         let backgrounds = || self.neutron_background.iter().chain(&self.gamma_background);
         let original = String::from_iter(backgrounds().flat_map(|background| [background.text.as_str(), "\n"]));
         Pass {
-            // Times and counts of three lines do not recur on another day, so the uncertain date is not needed.
+            // The times and counts of these three lines do not recur on another day, so the id can omit the date, which
+            // is uncertain.
             id: record_id("pass", &format!("{original}{text}")),
             line: number,
             start: None,
@@ -199,13 +201,13 @@ impl PortalLog {
     }
 
     fn close(&mut self) {
-        // The neutron counts of a pass's last second may follow its end.
+        // The neutron counts for a pass's last second may arrive after its end marker. They do not form a new pass.
         let is_stray =
             |pass: &Pass| pass.counts.gamma.is_empty() && pass.counts.neutron.len() == 1 && pass.alarms.is_empty();
         self.finished.extend(self.open.take().filter(|pass| !is_stray(pass)));
     }
 
-    /// Ends the open pass, although its last line is missing.
+    /// Closes the open pass and records that its end marker is missing.
     pub(super) fn break_off(&mut self) {
         if let Some(pass) = &mut self.open {
             pass.problems

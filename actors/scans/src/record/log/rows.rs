@@ -1,6 +1,7 @@
 //! Reads each row of a CSV table as a record, with the columns as its elements.
 //!
-//! `portcullis_documents::table` needs the whole file, and refuses it for one bad row. Here a row never affects another.
+//! `portcullis_documents::table` is not used because it needs the whole file and rejects it if any row is invalid.
+//! Here, an invalid row never affects other rows.
 
 use portcullis_documents::tree::{Node, Path};
 
@@ -8,17 +9,17 @@ use super::{LogRecord, record_id};
 use crate::record::{Mapping, Record, numbers_in};
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
-/// A row whose quotes are still open at this length is given up.
+/// A row that reaches this length with an unclosed quote is reported as malformed.
 const OPEN_ROW_BYTES_MAX: usize = 4096;
 
 #[derive(Debug, Clone)]
 pub(super) struct Rows {
     mapping: Mapping,
-    /// None while the lines are a title.
+    /// `None` until the header is found. Earlier lines are skipped as a title.
     header: Option<Header>,
     /// The first line number and the text of a row whose quoted cell continues on the next line.
     open: Option<(u64, String)>,
-    /// The identity of the latest row, and how many rows directly before it had the same.
+    /// The identity of the previous row, and the number of consecutive rows before it with the same identity.
     previous: (String, u64),
     finished: Vec<LogRecord>,
 }
@@ -30,7 +31,7 @@ struct Header {
     names: Vec<String>,
 }
 
-/// The trimmed cells of a row; none if it ends within quotes.
+/// Splits a row into trimmed cells. Returns `None` if the row ends inside quotes.
 fn split(text: &str, separator: char) -> Option<Vec<String>> {
     let (mut cells, mut cell, mut is_quoted) = (Vec::new(), String::new(), false);
     let mut characters = text.chars().chain([separator]).peekable();
@@ -47,7 +48,8 @@ fn split(text: &str, separator: char) -> Option<Vec<String>> {
 }
 
 impl Header {
-    /// None unless the line has the mapping's columns. A misspelt key must not silently leave a value out.
+    /// Parses a header line. Returns `None` unless it has the mapping's columns, so that a misspelt column name cannot
+    /// silently drop a value.
     fn parse(text: &str, separator: char, mapping: &Mapping) -> Option<Self> {
         let mut names = split(text, separator)?;
         while names.pop_if(|name| name.is_empty()).is_some() {}
@@ -99,7 +101,8 @@ impl Header {
 }
 
 impl Rows {
-    /// Rows need a time: the file's modification time is only that of the last one.
+    /// Returns a reader if `lines` include a matching header. A time column is required, because the file's
+    /// modification time applies only to the last row.
     pub(super) fn recognise(lines: &[String], mapping: &Mapping) -> Option<Self> {
         let is_table = mapping.has_measurements()
             && mapping.time.is_some()
@@ -140,7 +143,7 @@ impl Rows {
         }
     }
 
-    /// Reports the row whose quotes are open, if any.
+    /// Emits the buffered row with an unclosed quote, if any, as a malformed record.
     pub(super) fn break_off(&mut self) {
         if let Some((number, text)) = self.open.take() {
             self.add(number, &text, None);
@@ -152,7 +155,8 @@ impl Rows {
             return;
         };
         let row = header.row(cells);
-        // With a ticket number, a corrected row is an update. Devices reuse their numbers, so the time counts too.
+        // Identify a row by its ticket number if possible, so that a corrected row updates the same record. Include the
+        // time, because devices reuse ticket numbers.
         let ticket = row.as_ref().ok().and_then(|row| {
             Some(format!(
                 "{}@{}",
@@ -176,7 +180,7 @@ impl Rows {
             id: Some(record_id("row", &format!("{identity}#{repeats}"))),
             ..record.unwrap_or_else(|why| Record {
                 problems: vec![why],
-                // A table without alarms cannot have lost one.
+                // An unreadable row can hide an alarm only if the table has alarm columns.
                 is_damaged: !mapping.alarms.is_empty(),
                 ..Record::default()
             })

@@ -58,7 +58,7 @@ fn codes(pass: &LogRecord) -> Vec<FindingCode> {
     evidence(pass).findings.iter().map(|noted| noted.finding.code).collect()
 }
 
-/// The normalised file, or else the problems.
+/// Returns the content of the record's normalised file or, if there is none, its problems.
 fn outcome(record: &Record) -> String {
     match record.measurements.first() {
         Some(file) => String::from_utf8(file.content.clone()).unwrap(),
