@@ -1,4 +1,4 @@
-//! One container screened without a cluster, by the interpreters and the fusion rule that a lane runs.
+//! Screens a single container offline, with the same interpreters and fusion rule as a lane.
 
 use portcullis_detectors::algorithm::{self, Scorer};
 use portcullis_detectors::radiography::RadiographyInterpreter;
@@ -13,47 +13,47 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::ReadingContent;
 use portcullis_scans::{evidence_of, numbered, sensor_evidence};
 
-/// What is known about a container.
+/// The manifest and sensor readings of a container to screen.
 #[derive(Debug, Clone, Default)]
 pub struct Given {
-    /// Its number, if known.
+    /// The container number, if known.
     pub equipment: Option<EquipmentId>,
-    /// What readings are compared with.
+    /// The manifest to compare the readings against.
     pub manifest: Manifest,
-    /// Whether the manifest is a declaration, and so evidence itself.
+    /// Whether the manifest comes from a declaration and therefore counts as evidence.
     pub declared: bool,
-    /// The readings of each sensor, in the order in which it would send them.
+    /// The readings of each sensor, in streaming order.
     pub sensors: Vec<(Modality, Vec<ReadingContent>)>,
 }
 
-/// The verdict on what was given.
+/// The result of screening a container.
 #[derive(Debug, Clone)]
 pub struct Screening {
-    /// One piece for each source.
+    /// One piece of evidence per source.
     pub evidence: Vec<Evidence>,
-    /// What follows from it.
+    /// The verdict from fusing the evidence.
     pub verdict: Verdict,
-    /// The policy that gave the verdict: it requires only sources that were given.
+    /// The effective policy, which requires only the supplied sources.
     pub policy: Policy,
-    /// Sources that the whole policy weighs or requires, and that were not given.
+    /// Sources that the original policy weights or requires but that were not supplied.
     pub not_checked: Vec<Modality>,
-    /// If the image shows two containers, the tier of the left one and of the right one, each by its own part of the image and all
-    /// other evidence. The verdict covers both.
+    /// The tiers of the left and right containers, if the image shows two. Each uses that container's part of the image
+    /// plus all other evidence. The verdict covers both.
     pub pair: Option<[Tier; 2]>,
 }
 
-/// A valid container number, for files that name none. No interpreter finds it odd.
+/// Returns a valid container number for files that have none. It triggers no findings.
 pub fn unnamed() -> EquipmentId {
-    EquipmentId::new("XXXU0000002").expect("it is a valid number")
+    EquipmentId::new("XXXU0000002").expect("the placeholder container number is valid")
 }
 
-/// Screens a container at the time `now`, which selects exchange rates. A source that was given and could not see counts as the
-/// policy says; one that was not given is listed, and does not hold the container.
+/// Screens a container, using the exchange rates at `now`. A supplied but inconclusive source is handled according to
+/// the policy. A source that was not supplied is listed in `not_checked` and does not hold the container.
 pub fn screen(policy: &Policy, models: &LearnedModels, given: &Given, now: Timestamp) -> Screening {
     screen_with(policy, models, None, given, now)
 }
 
-/// The same with a server for the policy's external algorithms. Without one, they count as unable to see.
+/// Like `screen`, with a scorer for the policy's external algorithms. Without a scorer, they count as inconclusive.
 pub fn screen_with(
     policy: &Policy,
     models: &LearnedModels,
@@ -94,7 +94,7 @@ pub fn screen_with(
     }
 }
 
-/// Whether two containers were located in the image.
+/// Returns whether two containers were located in the image.
 pub(crate) fn shows_pair(evidence: &[Evidence]) -> bool {
     let mut findings = evidence
         .iter()
@@ -103,7 +103,7 @@ pub(crate) fn shows_pair(evidence: &[Evidence]) -> bool {
     findings.any(|one| one.code == FindingCode::ContainerLocated && one.detail.starts_with("two containers"))
 }
 
-/// What the image says about each container alone, if its `evidence` is that of two.
+/// Returns separate image evidence for each container, if `evidence` shows two.
 fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, now: Timestamp) -> Option<[Evidence; 2]> {
     if !shows_pair(evidence) {
         return None;
@@ -136,7 +136,7 @@ fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, no
     Some([left?, right?])
 }
 
-/// One piece for each source that was given, and for each algorithm that reads it.
+/// Returns the evidence from each supplied source and from each algorithm that reads that source.
 pub(crate) fn evidence(
     policy: &Policy,
     models: &LearnedModels,
@@ -162,7 +162,7 @@ pub(crate) fn evidence(
     evidence
 }
 
-/// The verdict, and the policy that gave it: one that requires only the sources that were given.
+/// Fuses the evidence. Returns the effective policy, which requires only the supplied sources, and the verdict.
 pub(crate) fn judge(
     policy: &Policy,
     manifest: &Manifest,
@@ -180,7 +180,7 @@ pub(crate) fn judge(
         adrift: &[],
         findings: &[],
     };
-    // Files are weighed to their end: there is no pass to stop.
+    // Early stopping does not apply, because files are always processed in full.
     let verdict = Verdict {
         stopped: false,
         ..FusionRule::AllEvidence.judge(&policy, &case)
@@ -188,7 +188,7 @@ pub(crate) fn judge(
     (policy, verdict)
 }
 
-/// What a declaration says.
+/// Interprets a declaration as evidence.
 pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, at: Timestamp) -> Option<Evidence> {
     let mut known = Trajectory::default();
     let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);

@@ -1,12 +1,14 @@
-//! An image model for one site, trained on its own honest scans with projected objects, and on its real finds.
+//! Trains a site-specific image model on the site's real finds, and on its compliant scans with synthetic threat
+//! objects projected into them.
 //!
-//! 1. Each scan becomes [`Examples`]; the image is not kept.
-//! 2. A few trees rate all candidates. The honest ones that they rate highest are the hard negatives, and those that they rate
-//!    highest on each object are its positives (`mining`).
-//! 3. Shipments are dealt into folds, and a classifier is boosted without each fold. Its scores on that fold calibrate the model,
-//!    which is the mean of these classifiers. For 8-bit exports of few shipments, the shipped classifier is averaged in.
-//! 4. The signatures of the loads become the references of the goods match (`goods`), and reefer units, floors and end walls
-//!    those of their like.
+//! 1. Each scan is reduced to [`Examples`], and the image is discarded.
+//! 2. A small ensemble scores all candidate regions. The top-scoring compliant regions become hard negatives, and the
+//!    top-scoring regions on each object become positives (`mining`).
+//! 3. Shipments are split into folds, and one classifier is trained with each fold held out. The model is the mean of
+//!    these classifiers, calibrated on the held-out scores. For 8-bit exports with few shipments, the shipped
+//!    classifier is averaged in.
+//! 4. Cargo signatures become the references for the goods match (`goods`). Images of reefer units, floors and end
+//!    walls become the references for those structures.
 
 mod examples;
 mod goods;
@@ -21,47 +23,48 @@ pub use self::examples::Examples;
 use self::mining::Row;
 use crate::boosting::{Calibration, Growth};
 
-/// The fewest shipments with honest scans that a model can be trained on. A useful one takes about 30.
+/// Minimum number of shipments with compliant scans needed for training. A useful model needs about 30.
 pub const SCANS_MIN: usize = 3;
-/// Folds of the calibration.
+/// Number of cross-validation folds for calibration.
 const FOLDS: usize = 4;
-/// Real threats are hidden with care: this share of what shows of projected objects is taken to show of them.
+/// Real threats are deliberately concealed, so their visibility rate is assumed to be this fraction of the rate for
+/// projected objects.
 const REAL_SHOWN: f64 = 0.8;
-/// Likelihood ratios are trusted up to so much for each honest shipment, and up to the second number.
+/// Cap on likelihood ratios: `(allowance per compliant shipment, absolute maximum)`.
 const RATIO_MAX: (usize, usize) = (4, 1_000);
-/// The share of a general classifier in the score, and the most shipments beside which it is used: their trees and its must fit
-/// into one model.
+/// `(weight of the general classifier in the score, maximum shipments for blending)`. The shipment limit ensures that
+/// both sets of trees fit in one model.
 pub(crate) const GENERAL: (f64, usize) = (0.6, 200);
-/// The 90th percentile of a maximum lies this many standard deviations above its mean, and the median this many below (Gumbel).
+/// For a Gumbel-distributed maximum, in standard deviations: `(90th percentile - mean, mean - median)`.
 const GUMBEL: (f64, f64) = (1.3, 0.16);
 
-/// Why a scan gives no examples, or the examples no model.
+/// An error extracting examples from a scan or training a site model.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum SiteError {
-    /// The scan cannot be searched.
+    /// No container was located in the scan.
     #[error(
         "no container was found in the image, or less than half of one; provide a side view of the whole container"
     )]
     NoContainer,
-    /// Too few scans.
+    /// Too few shipments have compliant scans.
     #[error("the compliant scans are of {0} shipments; provide at least {SCANS_MIN}, and about 30 for a useful model")]
     TooFew(usize),
-    /// Nothing can be learned.
+    /// Too few projected objects are visible to train on.
     #[error(
         "projected objects are invisible in nearly all scans, because the loads are black; export the scans with 16 bits"
     )]
     Invisible,
-    /// The model that came of it is not sound.
+    /// The trained model failed validation.
     #[error("the trained model is invalid: {0}")]
     Model(String),
 }
 
-/// Trains and calibrates a model. Time and memory beyond `examples` are bounded. `progress` is told how many steps are done,
-/// of how many.
+/// Trains and calibrates a model. Time and memory use, excluding `examples`, are bounded. Calls `progress` with the
+/// completed and total step counts.
 ///
 /// # Errors
-/// When there are too few scans, or objects do not show in them.
+/// Fails if there are too few shipments or too few visible projected objects.
 pub fn train(
     examples: &[&Examples],
     name: &str,
@@ -71,7 +74,8 @@ pub fn train(
     train_beside(None, examples, name, seed, progress)
 }
 
-/// The same, averaged with a `general` classifier that has seen many more kinds of load than a few dozen shipments show.
+/// Like `train`, but blends in a `general` classifier, which was trained on far more cargo types than a few dozen
+/// shipments contain.
 pub(crate) fn train_beside(
     general: Option<&Classifier>,
     examples: &[&Examples],
@@ -137,7 +141,8 @@ fn scaled(classifier: &Classifier, factor: f64) -> Classifier {
     scaled
 }
 
-/// Each tree sees few features, so that none rests on what is peculiar to a few loads. More shipments carry more trees.
+/// Each tree samples few features, to avoid overfitting to individual loads. The tree count grows with the number of
+/// shipments.
 fn growth(seed: u64, shipments: usize) -> Growth {
     Growth {
         seed,
@@ -152,13 +157,13 @@ fn growth(seed: u64, shipments: usize) -> Growth {
     }
 }
 
-/// Scores of images by classifiers that had not seen their shipment.
+/// Out-of-fold image scores.
 #[derive(Default)]
 struct Scores {
     honest: Vec<f64>,
-    /// With an object that shows.
+    /// Scores of images with a visible object.
     threats: Vec<f64>,
-    /// Objects, with those that do not show.
+    /// Number of objects, including invisible ones.
     objects: usize,
 }
 
@@ -174,7 +179,8 @@ impl Scores {
         self.objects += examples.objects.len() + usize::from(find.is_some());
     }
 
-    /// From moments, which a few dozen scans give more steadily than percentiles.
+    /// Returns the line that maps the median compliant score to 0 and the 90th percentile to 1. Estimates both from
+    /// moments, which are more stable than sample percentiles for a few dozen scans.
     fn ranking(&self) -> Line {
         let count = self.honest.len().max(2) as f64;
         let mean = self.honest.iter().sum::<f64>() / count;
@@ -185,10 +191,11 @@ impl Scores {
     }
 }
 
-/// Logistic regression with both classes weighted alike, whose odds are then a likelihood ratio. `usual` is the slope that it is
-/// drawn to. Together the classes count as twice the honest scores, because the others are made from the same scans.
+/// Fits a class-balanced logistic regression, whose odds are a likelihood ratio. The slope is regularised towards
+/// `prior_slope`. Each class has a total weight of `compliant.len()`, because the threat scores derive from the same
+/// scans.
 fn likelihood_line(honest: &[f64], threats: &[f64], usual: f64) -> Line {
-    // Centred, so that Newton's method starts where the classes meet.
+    // Centre the scores so that Newton's method starts at the class boundary.
     let mean = |scores: &[f64]| scores.iter().sum::<f64>() / scores.len().max(1) as f64;
     let middle = mean(honest).midpoint(mean(threats));
     let scores: Vec<f64> = honest

@@ -1,4 +1,4 @@
-//! The agreement between Portcullis and the port's present process, with the containers on which they differ.
+//! Reports how often Portcullis agrees with the port's existing screening process, and lists the disagreements.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,13 +14,13 @@ use crate::period::{LATEST, Period};
 use crate::source::{Error, Source};
 use crate::stats::Rate;
 
-/// The length of the default period.
+/// Length of the default reporting period.
 pub const DEFAULT_DAYS: u64 = 30;
 const DISAGREEMENTS_MAX: usize = 1000;
 
 const SCOPE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
 
-/// The comparison of one source of flags with the present process.
+/// Compares the flags from one source with the results of the existing process.
 #[derive(Debug, Default)]
 pub(crate) struct Matrix {
     pub(crate) agreement: Rate,
@@ -112,10 +112,10 @@ impl Comparison {
     }
 }
 
-/// Compares the containers that were announced in a period.
+/// Builds the agreement report for the containers announced in `period`.
 ///
 /// # Errors
-/// [`Error::Source`].
+/// Fails with [`Error::Source`] if the data cannot be read.
 pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     let comparison = Comparison::of(source, period)?;
     let columns = vec![

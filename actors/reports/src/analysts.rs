@@ -1,4 +1,4 @@
-//! The supervisor's report on image analysts: volume, time per image, agreement, and what examinations found.
+//! The supervisor's report on image analysts: volume, time per image, agreement and examination outcomes.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::period::Period;
 use crate::source::{Error, Source};
 use crate::stats::{Rate, quantile_cell};
 
-/// The length of the default period.
+/// Length of the default reporting period.
 pub const DEFAULT_DAYS: u64 = 30;
 
 const SCOPE: &str = "A reading belongs to the period in which it was made, and counts once its review has an outcome. Exercises, practice and arbitrations are left out.";
@@ -25,9 +25,9 @@ struct Tally {
     timeouts: u64,
     agreement: Rate,
     overturned: u64,
-    /// Finds among the examined containers that were called suspicious.
+    /// Find rate among examined containers with a suspicious verdict.
     hits: Rate,
-    /// Finds among the examined containers that were called clear.
+    /// Find rate among examined containers with a clear verdict.
     misses: Rate,
 }
 
@@ -51,18 +51,18 @@ impl Tally {
     }
 }
 
-/// The tally of each analyst, after that of all under no name.
+/// Tallies per analyst. The `None` key holds the total and sorts first.
 type Tallies = BTreeMap<Option<Principal>, Tally>;
 
-/// The figures of the readings that were made in a period.
+/// Builds the analyst report for the image readings made in `period`.
 ///
 /// # Errors
-/// [`Error::Source`].
+/// Fails with [`Error::Source`] if the data cannot be read.
 pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
     let mut tallies = Tallies::from([(None, Tally::default())]);
     source.active_since(period.from, &mut |facts| {
         for reading in facts.image_readings.iter().filter(|one| period.contains(one.at)) {
-            // An image from after the examination may no longer show what was found.
+            // An image taken after the examination may no longer show the find.
             let is_later = facts.examination.as_ref().is_some_and(|one| one.at < reading.opened_at);
             for name in [None, Some(reading.by.clone())] {
                 tallies
@@ -172,7 +172,7 @@ fn outcomes(tallies: &Tallies) -> Section {
 
 fn section(id: &str, title: &str, columns: Vec<Column>, tallies: &Tallies, cells: fn(&Tally) -> Vec<Cell>) -> Section {
     let rows = tallies.iter().map(|(name, tally)| match name {
-        // No name has a space.
+        // Principal names cannot contain spaces, so this row ID cannot collide with an analyst's.
         None => Row::new("all analysts", "All analysts", cells(tally)),
         Some(name) => Row::new(name.as_str(), name.as_str(), cells(tally)),
     });
@@ -195,7 +195,7 @@ mod tests {
     use crate::facts::{Examined, Facts};
     use crate::source::MemorySource;
 
-    /// A container that was announced at time 0, and that ida cleared in `no` seconds.
+    /// Builds a case announced at time 0, which the analyst `ida` cleared after viewing it for `number` seconds.
     fn cleared(no: u64, at: u64, found_at: Option<u64>) -> Facts {
         Facts {
             image_readings: vec![AnalystReading {

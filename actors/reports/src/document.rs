@@ -1,40 +1,41 @@
-//! What every report is made of: sections, each with notes, one table and at most one chart of that table.
+//! The document model shared by all reports. A report consists of sections, each with notes, a table and an optional
+//! chart of that table.
 //!
-//! The console, HTML, CSV and JSON are all rendered from this, so they cannot disagree.
+//! Console, HTML, CSV and JSON output are all rendered from this model, which keeps them consistent.
 
 use portcullis_domain::id::Timestamp;
 
 /// A report.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Document {
-    /// Its heading.
+    /// The report title.
     pub title: String,
-    /// The start of the period that it covers, inclusive.
+    /// Start of the reporting period, inclusive.
     pub from: Timestamp,
-    /// The end of that period, exclusive.
+    /// End of the reporting period, exclusive.
     pub until: Timestamp,
-    /// What a reader must know first: scope, exclusions and caveats, a paragraph each.
+    /// Introductory paragraphs on scope, exclusions and caveats.
     pub notes: Vec<String>,
-    /// Its sections, in reading order.
+    /// The sections, in display order.
     pub sections: Vec<Section>,
 }
 
-/// A heading with notes and a table. A section without columns is text alone.
+/// A heading with notes and a table. A section without columns contains only text.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Section {
     /// A stable name in snake case, unique in the report.
     pub id: String,
-    /// Its heading.
+    /// The section heading.
     pub title: String,
     /// Paragraphs of plain text.
     pub notes: Vec<String>,
-    /// The columns after the rows' labels.
+    /// The data columns, which follow the row label column.
     pub columns: Vec<Column>,
-    /// The heading of the rows' labels.
+    /// Heading of the row label column.
     pub label: String,
     /// The rows.
     pub rows: Vec<Row>,
-    /// How to draw the table.
+    /// An optional chart of the table.
     pub chart: Option<Chart>,
 }
 
@@ -43,20 +44,20 @@ pub struct Section {
 pub struct Column {
     /// A stable name in snake case, unique in the section.
     pub id: String,
-    /// Its heading.
+    /// The column heading.
     pub title: String,
-    /// What its values mean; empty if the heading or the rows say so.
+    /// Explanation of the column's values. Empty if the heading or the rows already explain them.
     pub definition: String,
 }
 
 /// A row of a table.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Row {
-    /// A stable name for programs, unique in the section: a metric in snake case, a code or a date.
+    /// A stable machine-readable name, unique in the section: a metric in snake case, a code or a date.
     pub id: String,
-    /// Its label for readers.
+    /// The human-readable label.
     pub title: String,
-    /// What its values mean; empty if the columns say so.
+    /// Explanation of the row's values. Empty if the columns already explain them.
     pub definition: String,
     /// One cell for each column.
     pub cells: Vec<Cell>,
@@ -65,7 +66,7 @@ pub struct Row {
 /// A cell of a table.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Cell {
-    /// Does not apply.
+    /// Not applicable.
     Empty,
     /// Plain text.
     Text(String),
@@ -73,27 +74,27 @@ pub enum Cell {
     Count(u64),
     /// A measured or estimated quantity.
     Measure(Measure),
-    /// Too few observations to give a number.
+    /// Too few observations for an estimate.
     TooFew {
-        /// How many there are.
+        /// Number of observations available.
         have: u64,
-        /// How many it takes.
+        /// Number of observations required.
         need: u64,
     },
     /// Withheld because the group is small.
     Suppressed,
 }
 
-/// A finite quantity, with what it rests on.
+/// A finite value with its optional confidence interval and underlying counts.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Measure {
     /// The point estimate.
     pub value: f64,
-    /// Its unit.
+    /// The unit of `value`.
     pub unit: Unit,
-    /// The lower and upper bound of its 95 % interval.
+    /// Lower and upper bounds of the 95 % interval.
     pub interval: Option<(f64, f64)>,
-    /// The observed events of a rate.
+    /// For a rate, the number of observed events.
     pub events: Option<u64>,
     /// The number of observations.
     pub total: Option<u64>,
@@ -104,24 +105,24 @@ pub struct Measure {
 pub enum Unit {
     /// A plain number or a ratio.
     Number,
-    /// A share, where 1 is all. Shown as a percentage.
+    /// A fraction, where 1 is 100 %. Displayed as a percentage.
     Share,
     /// A duration in seconds.
     Seconds,
-    /// An amount in the port's currency, which the row or column names.
+    /// An amount in the port's currency, which is stated in the row or column.
     Money,
 }
 
-/// A chart of some columns against the rows' labels. The columns must share a unit.
+/// A chart of selected columns against the row labels. The columns must share a unit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chart {
-    /// Its form.
+    /// The chart type.
     pub kind: ChartKind,
     /// The ids of the columns to draw.
     pub columns: Vec<String>,
 }
 
-/// The form of a chart.
+/// The type of a chart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChartKind {
     /// Horizontal bars with their intervals, for groups.
@@ -131,7 +132,7 @@ pub enum ChartKind {
 }
 
 impl Document {
-    /// The cell with these ids.
+    /// Looks up a cell by section, row and column ID.
     pub fn cell(&self, section: &str, row: &str, column: &str) -> Option<&Cell> {
         let section = self.sections.iter().find(|one| one.id == section)?;
         let at = section.columns.iter().position(|one| one.id == column)?;
@@ -140,7 +141,7 @@ impl Document {
 }
 
 impl Column {
-    /// A column with its stable name, heading and definition.
+    /// Creates a column.
     pub fn new(id: impl Into<String>, title: impl Into<String>, definition: impl Into<String>) -> Self {
         Self {
             id: id.into(),
@@ -151,7 +152,7 @@ impl Column {
 }
 
 impl Row {
-    /// A row whose columns define its values.
+    /// Creates a row with an empty definition.
     pub fn new(id: impl Into<String>, title: impl Into<String>, cells: Vec<Cell>) -> Self {
         Self {
             id: id.into(),
@@ -163,7 +164,7 @@ impl Row {
 }
 
 impl Measure {
-    /// A quantity without interval or counts.
+    /// Creates a measure without an interval or counts.
     pub fn new(value: f64, unit: Unit) -> Self {
         Self {
             value,

@@ -1,4 +1,5 @@
-//! The fact row of an inspection: what reports need of it, in about 140 bytes and without a trader's name or free text.
+//! Fact rows: compact per-inspection summaries from which reports are computed. A row takes about 140 bytes and
+//! contains no trader names or free text.
 
 mod encoding;
 mod image_readings;
@@ -17,48 +18,48 @@ use portcullis_domain::visit::Closure;
 pub use image_readings::AnalystReading;
 pub use timeline::{Timeline, Tracked};
 
-/// One inspection. Exercises have no row.
+/// The fact row of one inspection. Exercises have no fact row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Facts {
-    /// Its number.
+    /// The inspection number.
     pub no: InspectionNo,
-    /// When it was announced. This puts it into a period.
+    /// The announcement time, which determines the reporting period.
     pub announced_at: Timestamp,
-    /// Its terminal.
+    /// The container's terminal.
     pub terminal: TerminalId,
-    /// The system that announced it first.
+    /// The system that first announced the container.
     pub source: SourceId,
-    /// Its current stage.
+    /// The current stage.
     pub stage: Stage,
-    /// When it moved on, and in which lane.
+    /// Stage transition times and lane use.
     pub timeline: Timeline,
-    /// The origin of its main goods item: the heaviest, or the first of equals.
+    /// Origin of the main goods item, which is the heaviest item (the first, if tied).
     pub origin: Option<Country>,
     /// The country of dispatch.
     pub dispatch: Option<Country>,
-    /// Its direction, if a document states it.
+    /// The direction of trade, if a document states it.
     pub direction: Option<Direction>,
-    /// The vessel and voyage that bring it, or else take it away, such as `NORDIC STAR 42W`; empty if unknown.
+    /// The inbound vessel and voyage, or failing that the outbound ones, such as `NORDIC STAR 42W`. Empty if unknown.
     pub call: String,
     /// The four-digit HS heading of the main goods item; the chapter is `heading / 100`.
     pub heading: Option<u16>,
-    /// What is wrong with its documents.
+    /// Data quality problems in the documents.
     pub defects: Defects,
-    /// The strongest weight of its manifest, in milli-decibans. It stands in for the risk where no selection has one.
+    /// The manifest's highest evidence weight, in milli-decibans. Used as the risk score if the selection has none.
     pub manifest_risk: i32,
-    /// Its selection; none if nothing was selective.
+    /// The selection result, or `None` if the container did not go through selection.
     pub selection: Option<Selected>,
-    /// Its risk score alone selected it, by a threshold or the budget.
+    /// Whether the risk score alone was enough to select the container, through a threshold or the scan budget.
     pub selected_by_risk: bool,
-    /// The tier of the evidence alone, without holds and selections; none without a conclusion.
+    /// The tier based on evidence alone, ignoring holds and selections. `None` if there is no conclusion.
     pub tier: Option<Tier>,
-    /// The sensors behind its conclusion, and how well each could see.
+    /// The sensors used in the conclusion, and whether each was clear, degraded or shielded.
     pub sensors: Vec<(Modality, Ability)>,
     /// Officers' rulings, oldest first.
     pub rulings: Vec<OfficerRuling>,
-    /// Its latest examination record.
+    /// The latest examination record.
     pub examination: Option<Examined>,
-    /// Analysts' readings of its images.
+    /// Image analysts' readings.
     pub image_readings: Vec<AnalystReading>,
 }
 
@@ -66,7 +67,7 @@ pub struct Facts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Country([u8; 2]);
 
-/// Data quality of an announcement. An empty container needs no goods.
+/// Data quality problems in an announcement. The goods and mass checks do not apply to empty containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Defects {
     /// The container number is malformed, or its check digit is wrong or missing.
@@ -77,84 +78,84 @@ pub struct Defects {
     pub origin: bool,
     /// No mass is declared.
     pub mass: bool,
-    /// A later declaration contradicted it, or came too late.
+    /// A later declaration contradicted the announcement or arrived too late.
     pub contradicted: bool,
 }
 
-/// What the selection decided, and from which inputs.
+/// The result and inputs of a container's selection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Selected {
     /// The strictest control.
     pub channel: Channel,
-    /// It is to be scanned.
+    /// Whether a scan is required.
     pub scan: bool,
-    /// The random sample that it was drawn for.
+    /// The control for which the container was randomly sampled, if any.
     pub drawn: Option<Channel>,
-    /// Something other than the random draw, or a policy that scans everything, requires a control.
+    /// Whether a control is required for a reason other than random sampling or a scan-everything policy.
     pub targeted: bool,
-    /// A ground other than the random draw requires a document check or an examination.
+    /// Whether a document check or examination is required for a reason other than random sampling.
     pub stop_required: bool,
-    /// Its risk in milli-decibans; none under a policy without a selection section.
+    /// The risk score in milli-decibans. `None` if the policy has no selection section.
     pub risk: Option<i32>,
-    /// The earlier visits of its trader.
+    /// Number of previous visits by the trader.
     pub visits: u32,
-    /// The probability of a scan, in millionths.
+    /// The probability of a scan, in parts per million.
     pub scan_ppm: u32,
-    /// The probability of being selected for an examination, in millionths.
+    /// The probability of being selected for an examination, in parts per million.
     pub examine_ppm: u32,
-    /// [`Inspection::examination_ppm`]: the probability of an examination, given what the scan showed.
+    /// The probability of an examination given the scan result. See [`Inspection::examination_ppm`].
     pub outcome_ppm: u32,
-    /// The first bytes of the policy's digest.
+    /// The first four bytes of the policy's digest.
     pub policy: u32,
 }
 
-/// Why a container is due for an examination, with the probability of that in millionths.
+/// The reason a container is due for examination. Each variant holds the examination probability in parts per million.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Due {
-    /// Its selection or its scan demands one.
+    /// The selection or the scan result requires an examination.
     Demanded(u32),
-    /// It is in the random sample, which stands for all containers whose examination nothing demands.
+    /// The container is in the random sample, which represents all containers with no required examination.
     Random(u32),
 }
 
-/// One ruling of an officer.
+/// A ruling made by an officer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OfficerRuling {
     /// The officer.
     pub by: Principal,
-    /// What was decided.
+    /// The officer's decision.
     pub ruling: Ruling,
-    /// What the system proposed at the time; none once the container was examined, and for the reversal of a seizure.
+    /// The system's recommendation at the time. `None` after an examination, and for the reversal of a seizure.
     pub proposed: Option<Tier>,
 }
 
 /// The result of an examination.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Examined {
-    /// When it took place.
+    /// The time of the examination.
     pub at: Timestamp,
-    /// How long it took, if that was recorded.
+    /// The duration, if recorded.
     pub minutes: Option<u32>,
-    /// The families of its finds, ascending and each once; empty if nothing was found.
+    /// The threat families found, sorted and deduplicated. Empty if nothing was found.
     pub families: Vec<ThreatFamily>,
 }
 
 impl Country {
-    /// The country with this code, in either case.
+    /// Parses a two-letter code, ignoring case.
     pub fn new(code: &str) -> Option<Self> {
         let letters: [u8; 2] = code.as_bytes().try_into().ok()?;
         let letters = letters.map(|letter| letter.to_ascii_uppercase());
         letters.iter().all(u8::is_ascii_uppercase).then_some(Self(letters))
     }
 
-    /// Its code.
+    /// Returns the uppercase code.
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).unwrap_or_default()
     }
 }
 
 impl Facts {
-    /// A container that was just announced and declares nothing: a starting point for simulations.
+    /// Creates a row for a newly announced container with no declared data, as a starting point for simulations.
     pub fn new(no: InspectionNo, announced_at: Timestamp, terminal: TerminalId, source: SourceId) -> Self {
         Self {
             no,
@@ -199,7 +200,8 @@ impl Facts {
             terminal: case.terminal.clone(),
             source: case.source.clone(),
             stage: match case.visit.closure.as_deref() {
-                // A misread number was never a container, and neither was a quiet record without one.
+                // Misread container numbers, and unannounced records closed without ever being identified, are not
+                // counted as containers.
                 Some(Closure::Identified) => Stage::Withdrawn,
                 Some(Closure::Unannounced) if case.is_unidentified() => Stage::Withdrawn,
                 _ => case.stage,
@@ -237,7 +239,8 @@ impl Facts {
         }
     }
 
-    /// The latest of its arrival, its last change of stage, its image readings and its examination; the end of time while it waits for an officer.
+    /// Returns the time of the latest activity: arrival, stage change, image reading or examination. Returns the
+    /// maximum timestamp while the case awaits an officer.
     pub fn active_at(&self) -> Timestamp {
         let examined = self.examination.as_ref().map_or(Timestamp::ZERO, |one| one.at);
         let handled = self.image_readings.iter().map(|one| one.at).fold(examined, Ord::max);
@@ -247,27 +250,30 @@ impl Facts {
         }
     }
 
-    /// The announcement was taken back. No rate counts it.
+    /// Returns whether the announcement was withdrawn. Withdrawn inspections are excluded from all rates.
     pub fn is_withdrawn(&self) -> bool {
         self.stage == Stage::Withdrawn
     }
 
-    /// Whether its latest examination found something; none without a record.
+    /// Returns whether the latest examination had a find, or `None` if there is no examination record.
     pub fn found(&self) -> Option<bool> {
         self.examination.as_ref().map(|one| !one.families.is_empty())
     }
 
-    /// Whether it is known to be a threat or not. A seizure without an examination record counts as a find.
+    /// Returns whether the container held a threat, or `None` if unknown. A seizure without an examination record
+    /// counts as a find.
     pub fn outcome(&self) -> Option<bool> {
         self.found().or(self.timeline.seized.then_some(true))
     }
 
-    /// It has a conclusion, and not only from the passive sensors that every container passes.
+    /// Returns whether the container has a conclusion based on more than the passive sensors that every container
+    /// passes.
     pub fn is_scanned(&self) -> bool {
         self.tier.is_some() && self.selection.is_none_or(|one| one.scan)
     }
 
-    /// None if it is not due, or only because an officer chose it: such a choice has no known probability.
+    /// Returns the reason an examination is due, if any. Ignores examinations ordered at an officer's discretion, whose
+    /// probability is unknown.
     pub fn due_for_examination(&self) -> Option<Due> {
         let selection = self.selection?;
         if selection.examine_ppm == CERTAIN_PPM {
@@ -279,29 +285,29 @@ impl Facts {
         }
     }
 
-    /// It is released or seized.
+    /// Returns whether the container was released or seized.
     pub fn is_decided(&self) -> bool {
         self.timeline.released_at.is_some() || self.timeline.seized
     }
 
-    /// It was under review or held, and not only because it was drawn at random.
+    /// Returns whether the container was reviewed or held for a reason other than random sampling.
     pub fn is_held_for_cause(&self) -> bool {
         let drawn = |one: Selected| one.drawn == Some(Channel::Examination) && !one.stop_required;
         self.timeline.stopped_at.is_some() && (self.tier > Some(Tier::Release) || !self.selection.is_some_and(drawn))
     }
 
-    /// It was held for cause, and then released with nothing found.
+    /// Returns whether the container was held for cause and then released without a find.
     pub fn is_false_hold(&self) -> bool {
         self.is_held_for_cause() && self.timeline.released_at.is_some() && self.found() != Some(true)
     }
 
-    /// The release time of a container that was scanned, reviewed or held.
+    /// Like `release_ms`, but only for containers that were scanned, reviewed or held.
     pub(crate) fn controlled_release_ms(&self) -> Option<u64> {
         self.release_ms()
             .filter(|_| self.is_scanned() || self.timeline.stopped_at.is_some())
     }
 
-    /// Milliseconds from when it was ready to its release; 0 if it was released before that.
+    /// Returns the milliseconds from the ready time to release, or 0 if the container was released before it was ready.
     pub fn release_ms(&self) -> Option<u64> {
         Some(self.timeline.released_at?.millis_since(self.timeline.ready_at))
     }
@@ -323,7 +329,7 @@ impl Defects {
         }
     }
 
-    /// Whether anything is wrong.
+    /// Returns whether there is any defect.
     pub fn any(self) -> bool {
         self != Self::default()
     }
@@ -352,7 +358,8 @@ impl Selected {
     }
 }
 
-/// Without case and punctuation, so that most spellings of a call are equal and none is a formula in a spreadsheet.
+/// Formats a vessel call with normalised case and no punctuation. This unifies most spelling variants and prevents
+/// spreadsheet formula injection.
 pub fn call_label(call: &VesselCall) -> String {
     let vessel = match call.vessel_name.is_empty() {
         true => &call.vessel_id,
@@ -362,7 +369,7 @@ pub fn call_label(call: &VesselCall) -> String {
     Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
 }
 
-/// What the system proposes to an officer now; none once the container was examined.
+/// Returns the system's current recommendation to an officer, or `None` once the container has been examined.
 fn proposal(case: &Inspection) -> Option<Tier> {
     let tier = case
         .conclusion
@@ -373,7 +380,8 @@ fn proposal(case: &Inspection) -> Option<Tier> {
         controls if controls.review => Tier::Review,
         _ => Tier::Release,
     });
-    // A contradiction, an unreleased exit, late evidence or a find on its bill leads to review.
+    // Review is triggered by a contradicting declaration, an exit without release, late evidence, or a find on the same
+    // bill of lading.
     let reopened = case.findings.iter().any(|finding| {
         use FindingCode::{EvidenceAfterConclusion, GoodsDiffer, GoodsLate, LeftUnreleased, PlanDiffers};
         matches!(

@@ -1,4 +1,4 @@
-//! Reference spectra from a table: one spectrum a row, one channel a column.
+//! Reads reference spectra from a table with one row per spectrum and one column per channel.
 
 use portcullis_detectors::decimal::NotPlain;
 use portcullis_detectors::radiation::spectral::nuclides::{self, Nuclide, NuclideClass};
@@ -6,39 +6,39 @@ use thiserror::Error;
 
 use portcullis_detectors::table::{Table, TableError, shortened};
 
-/// The name of the row that holds the surroundings alone.
+/// Name of the row that holds the background spectrum.
 pub const BACKGROUND: &str = "background";
-/// More channels than this are refused.
+/// Maximum number of channel columns to read.
 const CHANNELS_MAX: usize = 65_536;
 
-/// A long measurement, or a simulated one, with the background in it.
+/// A long measured or simulated spectrum, including background counts.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReferenceSpectrum {
     /// Nuclide and shielding, as in `Cs137_Shielded`, or `background`.
     pub name: String,
-    /// Live time, seconds.
+    /// Live time in seconds.
     pub live_s: f64,
     /// Counts by channel.
     pub counts: Vec<f64>,
 }
 
 impl ReferenceSpectrum {
-    /// The part of the name before the first `_`.
+    /// Returns the part of the name before the first `_`.
     pub fn nuclide_name(&self) -> &str {
         self.name.split('_').next().unwrap_or_default()
     }
 
-    /// The part after it.
+    /// Returns the part of the name after the first `_`.
     pub fn shielding(&self) -> &str {
         self.name.split_once('_').map_or("", |(_, shielding)| shielding)
     }
 
-    /// The library's nuclide that the name starts with. None for the background and for nuclides without templates.
+    /// Looks up the nuclide in the library. Returns `None` for the background and for nuclides without templates.
     pub fn nuclide(&self) -> Option<&'static Nuclide> {
         nuclides::named(self.nuclide_name())
     }
 
-    /// The class that follows from the name; none for nuclides without templates.
+    /// Returns the class implied by the name, or `None` for nuclides without templates.
     pub fn class(&self) -> Option<NuclideClass> {
         if self.name == BACKGROUND {
             return Some(NuclideClass::Background);
@@ -47,37 +47,37 @@ impl ReferenceSpectrum {
     }
 }
 
-/// Why a table is not usable.
+/// An error reading a table of spectra.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SpectraError {
-    /// It is no table with the columns that are needed.
+    /// The table is malformed or lacks a required column.
     #[error("{0}; the header must contain name, live_time_s and c0, c1 and so on")]
     Table(#[from] TableError),
-    /// A value that cannot be used.
+    /// A cell has an invalid value.
     #[error("line {line}, column {column}: {value:?} {why}; correct the value in the table")]
     Value {
-        /// Line, from 1.
+        /// Line number, starting at 1.
         line: u64,
-        /// Column.
+        /// Column name.
         column: String,
-        /// What stands there.
+        /// The cell's text.
         value: String,
-        /// What is wrong with it.
+        /// The reason the value is invalid.
         why: &'static str,
     },
-    /// No background, or nothing but background.
+    /// The table has no background row or no source row.
     #[error("the table has no row {what}; add one")]
     Missing {
-        /// What is missing.
+        /// Description of the missing row.
         what: &'static str,
     },
 }
 
-/// Reads a table with a header. Columns other than `name`, `live_time_s` and `c0`, `c1`... are not looked at, nor is a last row with
-/// the sums of all others.
+/// Reads a table with a header. Ignores columns other than `name`, `live_time_s` and `c0`, `c1`..., and a trailing
+/// totals row.
 ///
 /// # Errors
-/// [`SpectraError`] names line, column and what to do.
+/// Fails with [`SpectraError`] if a required row or column is missing or a value is invalid.
 pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>, SpectraError> {
     let mut table = Table::read(csv.as_ref(), &["name", "live_time_s", "c0"])?;
     let column = |name: &str| table.column(name).unwrap_or_default();
@@ -133,7 +133,7 @@ pub fn read(csv: &(impl AsRef<[u8]> + ?Sized)) -> Result<Vec<ReferenceSpectrum>,
     Ok(spectra)
 }
 
-/// The row that spreadsheets add below a table: in each channel the sum of all others, which is no spectrum of anything.
+/// Returns the index of the last row if it is a spreadsheet totals row: the per-channel sum of all other rows.
 fn total(spectra: &[ReferenceSpectrum]) -> Option<usize> {
     let last = spectra.len().checked_sub(1).filter(|others| *others > 1)?;
     let (total, others) = spectra.split_last()?;

@@ -1,8 +1,8 @@
-//! The evaluation on a small table that is made here, and on the public one.
+//! Tests the radiation evaluation on a small synthetic table and on the public data set.
 
 use super::*;
 
-/// A table of `live` seconds: a falling background, and caesium as a peak on it.
+/// Builds a table of two 1,800 s spectra: an exponential background, and the same background with a caesium peak.
 fn table() -> String {
     let header: Vec<String> = (0..1_024).map(|channel| format!("c{channel}")).collect();
     let falling = |channel: i32| (1_800.0 * 30.0 * (-f64::from(channel) / 95.0).exp()).round();

@@ -1,4 +1,4 @@
-//! A folder of scans, portal records and declarations, sorted into containers. `labels.csv` is optional.
+//! Groups a directory of scans, portal records and declarations by container visit. `labels.csv` is optional.
 
 mod listing;
 
@@ -15,29 +15,29 @@ use super::{Unreadable, parse};
 pub use listing::FILES_MAX;
 use listing::{Content, Listing};
 
-/// Why a folder cannot be used at all.
+/// An error that makes the whole directory unusable.
 #[derive(Debug, Error)]
 pub enum FolderError {
-    /// It cannot be listed, or its labels cannot be opened.
+    /// The directory cannot be listed, or its labels or mapping file cannot be read.
     #[error("cannot read {}: {why}", path.display())]
     Io {
         /// The directory or file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         why: std::io::Error,
     },
-    /// It is past the limit.
-    #[error("the directory has more than {FILES_MAX} files; choose a part of it")]
+    /// The directory has more than `FILES_MAX` files.
+    #[error("the directory has more than {FILES_MAX} files; select a subset")]
     TooMany,
-    /// Its labels are wrong.
+    /// The labels file is invalid.
     #[error("{file}: {why}")]
     Labels {
         /// Name of the file.
         file: String,
-        /// What is wrong.
+        /// The parse error.
         why: LabelsError,
     },
-    /// It is unclear which labels count.
+    /// The directory has more than one labels file.
     #[error("the directory has both {0} and {1}; remove one of them")]
     TwoLabels(String, String),
 }
@@ -45,30 +45,30 @@ pub enum FolderError {
 /// The files of one container visit.
 #[derive(Debug, Clone)]
 pub struct Visit {
-    /// Its X-ray image.
+    /// The X-ray image.
     pub scan: Option<Label>,
-    /// Its pass through the radiation portal.
+    /// The radiation portal record.
     pub pass: Option<Label>,
-    /// What is declared, by its declaration and its labels.
+    /// The declared cargo, merged from the declaration and the labels.
     pub manifest: Manifest,
-    /// Its number, if a declaration was found for it.
+    /// The container number, if a matching declaration was found.
     pub declared: Option<EquipmentId>,
-    /// Visits that share any of these are of one shipment.
+    /// Visits that share any key belong to the same shipment.
     pub shipment_keys: Vec<String>,
 }
 
-/// What a folder holds.
+/// The contents of a directory of recordings.
 #[derive(Debug, Clone, Default)]
 pub struct Folder {
-    /// In the order of their names.
+    /// Visits, sorted by container number or file name.
     pub visits: Vec<Visit>,
-    /// Files that should be of use and are not. Scans and passes are not opened yet.
+    /// Relevant files that could not be read. Scans and portal records have not been parsed at this stage.
     pub unreadable: Vec<Unreadable>,
-    /// Scans and passes that the labels do not name, and declarations or backgrounds without a scan or pass.
+    /// Scans and portal records missing from the labels, and declarations or backgrounds that match no recording.
     pub unused: Vec<String>,
 }
 
-/// One container of one declaration.
+/// A container listed in a declaration file.
 struct Declared {
     file: String,
     equipment: EquipmentId,
@@ -76,12 +76,13 @@ struct Declared {
 }
 
 impl Visit {
-    /// Its labels, the scan's first.
+    /// Returns the scan's label, then the portal record's.
     pub fn labels(&self) -> impl Iterator<Item = &Label> {
         self.scan.iter().chain(&self.pass)
     }
 
-    /// What is really inside: [`HONEST`], unless a label says otherwise. A find outranks an analyst's verdict.
+    /// Returns the ground-truth class, which defaults to [`HONEST`]. An examination find takes precedence over an
+    /// analyst's verdict.
     pub fn class(&self) -> &str {
         let classes = self.labels().map(|label| label.class.as_str());
         let is_verdict = |class: &&str| [labels::SUSPICIOUS, labels::UNREADABLE].contains(class);
@@ -93,11 +94,11 @@ impl Visit {
 }
 
 impl Folder {
-    /// Lists a directory and those below it. Files belong to one container if the labels or a scanner's record say so, if their names contain the same
-    /// container number, or if their paths differ only in the extension.
+    /// Lists a directory recursively. Files belong to the same container if the labels or a scanner record link them,
+    /// if their names contain the same container number, or if their paths differ only in the extension.
     ///
     /// # Errors
-    /// When the directory or its labels cannot be read.
+    /// Fails if the directory or its labels cannot be read.
     pub fn read(directory: &Path) -> Result<Self, FolderError> {
         let listing = Listing::of(directory)?;
         let mut folder = Self {
@@ -133,7 +134,8 @@ impl Folder {
         Ok(labels)
     }
 
-    /// By each key under which a visit may look for them.
+    /// Parses the declarations and indexes them by container number. A single-container declaration with no number in
+    /// its path is also indexed by its path stem.
     fn declarations(&mut self, directory: &Path, listing: &Listing) -> BTreeMap<String, Vec<Declared>> {
         let mut declared: BTreeMap<String, Vec<Declared>> = BTreeMap::new();
         for file in listing.with(Content::Declaration) {
@@ -165,7 +167,7 @@ impl Folder {
         declared
     }
 
-    /// A container may have come several times: its nth scan goes with its nth pass and its nth declaration.
+    /// A container may visit several times, so its nth scan is paired with its nth portal record and nth declaration.
     fn sort_into_visits(&mut self, mut labels: Vec<Label>, declared: &BTreeMap<String, Vec<Declared>>) {
         labels.sort_by(|a, b| a.file.cmp(&b.file));
         let mut containers: BTreeMap<String, [Vec<Label>; 2]> = BTreeMap::new();
@@ -188,8 +190,11 @@ impl Folder {
     }
 }
 
-/// Every scan and pass as honest. A record with `background` in its name serves the pass that the rest of its name matches, or else,
-/// as the only such record, the other passes beside it. Those that serve none are added to `unused`.
+/// Labels every scan and portal record as compliant.
+///
+/// A record with `background` in its name is the background for the pass that matches the rest of its name. If it is
+/// the only unmatched background in its directory, it is the default for the passes there. Unassigned backgrounds are
+/// added to `unused`.
 fn unlabelled(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
     fn split(file: &str) -> (&str, &str) {
         file.rsplit_once('/').unwrap_or(("", file))
@@ -251,7 +256,7 @@ fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&De
     }
 }
 
-/// What a label states replaces what was declared.
+/// Overrides declared values with those set in the label.
 fn overlay(manifest: &mut Manifest, label: &Manifest) {
     if !label.size_type.is_empty() {
         manifest.size_type = label.size_type.clone();
@@ -264,7 +269,7 @@ fn overlay(manifest: &mut Manifest, label: &Manifest) {
     }
 }
 
-/// The path without its extension, and without `.gz`.
+/// Strips `.gz` and the extension from a path.
 fn stem(file: &str) -> &str {
     let file = file.trim_start_matches("./");
     let file = file.strip_suffix(".gz").unwrap_or(file);
@@ -273,7 +278,7 @@ fn stem(file: &str) -> &str {
         .map_or(file, |(stem, _)| stem)
 }
 
-/// The last ISO 6346 number in a path: three letters, U, and seven digits.
+/// Returns the last ISO 6346 number in a path: three letters, U, and seven digits.
 fn container_number(file: &str) -> Option<String> {
     let mut words = file.rsplit(|c: char| !c.is_ascii_alphanumeric());
     let is_number = |word: &&str| {

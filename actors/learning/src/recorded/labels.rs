@@ -1,4 +1,4 @@
-//! `labels.csv`: the files of a folder, and what is known about each.
+//! Parses `labels.csv`, which gives the ground truth and metadata for each recorded file.
 
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::reading::RowRange;
@@ -7,40 +7,39 @@ use thiserror::Error;
 use crate::scan_file::Geometry;
 use portcullis_detectors::table::{Row, Table, TableError};
 
-/// The class of a file that shows no threat and no source.
+/// Class of a compliant recording, with no threat and no radiation source.
 pub const HONEST: &str = "none";
-/// The class of a scan that an analyst suspects, and that no examination has settled. It is neither honest nor a find.
+/// Class of a scan that an analyst flagged but that has no examination result. Counts as neither compliant nor a find.
 pub const SUSPICIOUS: &str = "suspicious";
-/// The class of a scan that an analyst could not read. It is neither honest nor a find.
+/// Class of a scan that an analyst could not read. Counts as neither compliant nor a find.
 pub const UNREADABLE: &str = "unreadable";
 
-/// Columns with numbers.
 const NUMBERS: [&str; 6] = ["seconds", "mass_kg", "column_um", "row_um", "row_first", "row_end"];
 
-/// Why the labels cannot be used.
+/// An error parsing a labels file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum LabelsError {
-    /// They are no table with the columns `file` and `class`.
+    /// The table is malformed or lacks the `file`, `kind` or `class` column.
     #[error(transparent)]
     Table(#[from] TableError),
-    /// They name no file.
+    /// The table has no rows.
     #[error("the table has no rows; add one for each file")]
     Empty,
-    /// A cell has a value that cannot be.
+    /// A cell has an invalid value.
     #[error("line {line}, column {column}: found {value:?}, expected {expected}")]
     Value {
-        /// Line, from 1.
+        /// Line number, starting at 1.
         line: u64,
         /// Name of the column.
         column: &'static str,
-        /// The value, shortened.
+        /// The cell's text, truncated if long.
         value: String,
-        /// What may stand there.
+        /// Description of the valid values.
         expected: &'static str,
     },
 }
 
-/// What a file holds.
+/// The type of a recorded file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -48,43 +47,43 @@ pub enum Kind {
     Spectrum,
     /// An N42 record with gross counts or energy windows.
     Counts,
-    /// An X-ray image from the side.
+    /// A side-view X-ray image.
     Image,
 }
 
-/// One row.
+/// A row of the labels table, describing one file.
 #[derive(Debug, Clone)]
 pub struct Label {
-    /// Path of the file, from the folder.
+    /// Path of the file, relative to the recordings directory.
     pub file: String,
-    /// What it holds.
+    /// The type of recording.
     pub kind: Kind,
-    /// The detector that recorded it; may be empty.
+    /// Name of the detector that recorded the file. May be empty.
     pub set: String,
-    /// Path of its background, from the folder.
+    /// Path of the background record, relative to the recordings directory.
     pub background: Option<String>,
-    /// Length of the measurement, rounded to seconds.
+    /// Measurement duration, rounded to seconds.
     pub seconds: Option<u32>,
-    /// What is really there, in lower case: [`HONEST`], or any other word.
+    /// The ground-truth class in lowercase: [`HONEST`] or any other word.
     pub class: String,
     /// The names that count as a correct identification; empty if none is expected.
     pub nuclides: Vec<String>,
     /// Whether the identification counts in the headline rate.
     pub in_library: bool,
-    /// What is declared.
+    /// The declared cargo.
     pub manifest: Manifest,
-    /// What the scanner would say about an image.
+    /// Image geometry that the scanner would normally supply.
     pub geometry: Geometry,
-    /// Rows with the same value are of one container.
+    /// Rows with the same value belong to the same container.
     pub container: Option<String>,
-    /// Rows with the same value are of one shipment.
+    /// Rows with the same value belong to the same shipment.
     pub shipment: Option<String>,
-    /// Where an image shows a find or a suspicion: left, top, right and bottom, in pixels of the file.
+    /// Bounding boxes of finds or suspicious regions: left, top, right and bottom, in pixels of the source image.
     pub marks: Vec<[u32; 4]>,
 }
 
 impl Label {
-    /// A file of which only the kind is known. It is presumed honest.
+    /// Creates a default label, which presumes that the file is compliant.
     pub fn of_file(file: String, kind: Kind) -> Self {
         Self {
             file,
@@ -107,7 +106,7 @@ impl Label {
 /// Reads labels from CSV or a workbook.
 ///
 /// # Errors
-/// When a column is missing or a value cannot be; the error names line and column.
+/// Fails if a column is missing or a value is invalid. The error gives the line and column.
 pub fn read(bytes: &[u8]) -> Result<Vec<Label>, LabelsError> {
     let mut table = Table::read(bytes, &["file", "kind", "class"])?;
     let numbers: Vec<usize> = NUMBERS.iter().filter_map(|name| table.column(name)).collect();
@@ -121,7 +120,7 @@ pub fn read(bytes: &[u8]) -> Result<Vec<Label>, LabelsError> {
     }
 }
 
-/// The cells of a row, by the names of their columns.
+/// Accesses a row's cells by column name.
 #[derive(Clone, Copy)]
 struct Cells<'t> {
     table: &'t Table,
@@ -141,7 +140,7 @@ impl<'t> Cells<'t> {
             (Some(first), Some(end)) if first < end => Some(RowRange { first, end }),
             _ => return Err(self.wrong("row_end", "a row below row_first, or both cells empty")),
         };
-        // A table that was saved on Windows may have its separator in paths.
+        // Tables saved on Windows may use backslashes in paths.
         let path = |column| self.text(column).map(|path| path.replace('\\', "/"));
         let manifest = self.manifest()?;
         let names = self.text("nuclide").into_iter().flat_map(|names| names.split('|'));
@@ -205,7 +204,7 @@ impl<'t> Cells<'t> {
         if code.len() > 12 || !code.bytes().all(|byte| byte.is_ascii_digit()) {
             return Err(self.wrong("hs", "an HS code of up to 12 digits"));
         }
-        // Codes have pairs of digits, and spreadsheets drop a leading zero.
+        // HS codes have an even number of digits. Restore the leading zero that spreadsheets drop.
         let code = format!("{code:0>width$}", width = code.len().next_multiple_of(2));
         let empty = self.flag("empty")?.unwrap_or(false);
         let goods = (!empty).then(|| GoodsItem {
@@ -222,12 +221,12 @@ impl<'t> Cells<'t> {
         })
     }
 
-    /// An identifier, whatever its case and spacing.
+    /// Returns the cell in uppercase with whitespace removed.
     fn name(self, column: &str) -> Option<String> {
         Some(self.text(column)?.replace(char::is_whitespace, "").to_uppercase())
     }
 
-    /// None if the column is missing or the cell is empty.
+    /// Returns `None` if the column is missing or the cell is empty.
     fn text(self, column: &str) -> Option<&'t str> {
         Some(self.row.text(self.table.column(column)?)).filter(|text| !text.is_empty())
     }

@@ -1,4 +1,4 @@
-//! A policy measured on recorded files whose content is known. Each file is judged alone, as by [`crate::screening`].
+//! Evaluates a policy on labelled recordings. Each file is screened independently with [`crate::screening`].
 
 pub mod folder;
 pub mod labels;
@@ -23,38 +23,38 @@ use crate::{input_file, parallel};
 use labels::{Kind, Label};
 pub use rates::{Group, Rate};
 
-/// How a policy did on a folder.
+/// A policy's results on a directory of recordings.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
     /// Name of the policy.
     pub policy: String,
-    /// All detectors of a kind together.
+    /// Rates per kind of recording, across all detectors.
     pub totals: Vec<Group>,
-    /// Each detector.
+    /// Rates per detector.
     pub by_detector: Vec<Group>,
-    /// Each file that was read, in the order of the labels.
+    /// Results for the readable files, in label order.
     pub files: Vec<Scored>,
-    /// Files that could not be read. They are in no rate.
+    /// Files that could not be read. They are excluded from all rates.
     pub unreadable: Vec<Unreadable>,
 }
 
 /// The result for one file.
 #[derive(Debug, Clone, Serialize)]
 pub struct Scored {
-    /// Its path, from the folder.
+    /// Path relative to the recordings directory.
     pub file: String,
-    /// What it really shows.
+    /// The ground-truth class.
     pub class: String,
     /// `release`, `review` or `exam`.
     pub tier: &'static str,
-    /// Review or exam.
+    /// Whether the tier is review or exam.
     pub held: bool,
     /// The tiers of the left and the right container, if an image shows two.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pair: Option<[&'static str; 2]>,
     /// A gamma or neutron alarm was raised.
     pub alarm: bool,
-    /// The nuclides that the officer is shown.
+    /// The identified nuclides, as shown to the officer.
     pub nuclides: Vec<String>,
     /// Codes of all findings.
     pub findings: Vec<&'static str>,
@@ -63,13 +63,13 @@ pub struct Scored {
 /// A file that could not be read.
 #[derive(Debug, Clone, Serialize)]
 pub struct Unreadable {
-    /// Its path, from the folder.
+    /// Path relative to the recordings directory.
     pub file: String,
-    /// Why not.
+    /// The error message.
     pub error: String,
 }
 
-/// Scores the files that the labels name. `progress` is told how many are done, of how many.
+/// Scores the labelled files. Calls `progress` with the completed and total counts.
 pub fn evaluate(
     folder: &Path,
     labels: &[Label],
@@ -80,7 +80,7 @@ pub fn evaluate(
     evaluate_with(folder, labels, policy, models, None, progress)
 }
 
-/// The same with a server for the policy's external algorithms.
+/// Like `evaluate`, with a scorer for the policy's external algorithms.
 pub fn evaluate_with(
     folder: &Path,
     labels: &[Label],
@@ -173,7 +173,7 @@ fn score(label: &Label, screening: &Screening) -> Scored {
     }
 }
 
-/// The words of a text that are written like `Co60` or `Tc99m`.
+/// Returns the words in `text` that look like nuclide names, such as `Co60` or `Tc99m`.
 fn nuclides_in(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| {
         let mass = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());

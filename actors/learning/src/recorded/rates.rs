@@ -1,4 +1,4 @@
-//! Results of single files, counted by detector and class.
+//! Aggregates per-file results by detector and class.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,25 +8,25 @@ use super::Scored;
 use super::labels::{Kind, Label};
 use crate::Estimate;
 
-/// Spectra are reported by length of the measurement if a folder has at most so many lengths.
+/// Spectra are grouped by measurement duration only if there are at most this many distinct durations.
 const LENGTHS_MAX: usize = 4;
-/// The class that natural and medical sources are counted in as well.
+/// Combined class that natural and medical sources count towards, in addition to their own.
 const HARMLESS: &str = "natural or medical";
 
-/// A share with its counts and its 95 % interval.
+/// A proportion with its counts and 95 % confidence interval.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Rate {
-    /// How many.
+    /// The numerator.
     pub count: u64,
-    /// Of how many.
+    /// The denominator.
     pub of: u64,
-    /// The share.
+    /// The proportion and its confidence interval.
     #[serde(flatten)]
     pub share: Estimate,
 }
 
 impl Rate {
-    /// None of nothing.
+    /// Returns `None` if `outcomes` is empty.
     fn of(outcomes: impl Iterator<Item = bool>) -> Option<Self> {
         let (count, of) = outcomes.fold((0, 0), |(count, of), hit| (count + u64::from(hit), of + 1));
         (of > 0).then(|| Self {
@@ -37,24 +37,24 @@ impl Rate {
     }
 }
 
-/// Files of one kind, detector and length.
+/// Rates for files with the same kind, detector and measurement duration.
 #[derive(Debug, Clone, Serialize)]
 pub struct Group {
-    /// What they hold.
+    /// The type of recording.
     pub kind: Kind,
-    /// The detector; empty for all together.
+    /// The detector name. Empty for the total across detectors.
     pub set: String,
-    /// Length of the measurements, where spectra are reported by it.
+    /// Measurement duration, if spectra are grouped by duration.
     pub seconds: Option<u32>,
-    /// How many files.
+    /// Number of files.
     pub files: usize,
-    /// Sent to review or exam, by true class.
+    /// Share sent to review or exam, by true class.
     pub held: BTreeMap<String, Rate>,
-    /// With a gamma or neutron alarm, by true class; empty for images.
+    /// Share with a gamma or neutron alarm, by true class. Empty for images.
     pub alarms: BTreeMap<String, Rate>,
-    /// A right nuclide is named, of the sources that the labels mark `in_library`.
+    /// Correct nuclide identification rate for sources labelled `in_library`.
     pub identified: Option<Rate>,
-    /// The same of the other sources.
+    /// Correct nuclide identification rate for all other sources.
     pub identified_others: Option<Rate>,
 }
 

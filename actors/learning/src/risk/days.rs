@@ -1,23 +1,22 @@
-//! Days as spreadsheets write them. Whether `02/01/2020` is in January or in February is decided by the other days of its column, or not at
-//! all.
+//! Parses dates in spreadsheet formats. The day/month order of a date such as `02/01/2020` is inferred from the rest of
+//! its column, never guessed.
 
-/// Which comes first where a day is not written with its year first.
+/// Order of day and month in dates that end with the year.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Order {
     Day,
     Month,
 }
 
-/// Why a column of days cannot be read.
+/// An error inferring the date order of a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum NotDays {
-    /// Every day could have its numbers in either order.
+    /// No date in the column determines the order.
     Ambiguous { line: u64, found: String },
-    /// Some have the day first and some the month.
+    /// The column has both day-first and month-first dates.
     Both { line: u64, found: String },
 }
 
-/// A day with its year at the end.
 struct Turned {
     first: u32,
     second: u32,
@@ -25,14 +24,15 @@ struct Turned {
     mark: char,
 }
 
-/// The order that the days of a column prove, which come with their lines. Any will do if no day needs one.
+/// Infers a column's date order from `(line number, text)` pairs. Defaults to day-first if no date depends on the
+/// order.
 pub(super) fn order<'t>(days: impl Iterator<Item = (u64, &'t str)>) -> Result<Order, NotDays> {
     let mut proven = None;
     let mut undecided = None;
     for (line, text) in days {
         let Some(turned) = turned(text) else { continue };
         let order = match (turned.first > 12, turned.second > 12) {
-            // Points stand in countries that write the day first.
+            // Dot-separated dates are always day-first.
             _ if turned.mark == '.' => continue,
             (true, false) => Order::Day,
             (false, true) => Order::Month,
@@ -54,7 +54,8 @@ pub(super) fn order<'t>(days: impl Iterator<Item = (u64, &'t str)>) -> Result<Or
     }
 }
 
-/// A day as `YYYY-MM-DD`, so that texts sort by time; none if it is no day. A time after it is left out.
+/// Formats a date as `YYYY-MM-DD`, which sorts chronologically, and drops any time of day. Returns `None` if `text` is
+/// not a date.
 pub(super) fn day(text: &str, order: Order) -> Option<String> {
     let (year, month, day) = match turned(text) {
         Some(Turned {
@@ -88,7 +89,7 @@ fn turned(text: &str) -> Option<Turned> {
     })
 }
 
-/// The three numbers of a day, and what stands between them.
+/// Splits a date into its three numbers and their separator.
 fn parts(text: &str) -> Option<([&str; 3], char)> {
     let date = text.split(['T', ' ']).next()?;
     let mark = date

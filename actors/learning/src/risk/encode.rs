@@ -1,4 +1,4 @@
-//! Tables of what is known about single values, and the numbers of training rows without a look at their own outcome.
+//! Builds the risk model's features: out-of-fold target encoding of categorical fields, and median price tables.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,10 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 use super::records::Record;
 use crate::boosting::Matrix;
 
-/// How many declarations a key must have before it has a usual price of its own.
+/// Minimum number of declarations for a key to get its own median price.
 const PRICES_LEAST: usize = 5;
 
-/// How values become numbers.
+/// Lookup tables and feature definitions that map a declared item to a feature vector.
 #[derive(Debug, Clone)]
 pub(super) struct Encoding {
     pub(super) categories: Vec<CategoryTable>,
@@ -22,7 +22,7 @@ pub(super) struct Encoding {
     pub(super) features: Vec<Feature>,
 }
 
-/// What one key was seen with.
+/// Row and outcome counts for one category key.
 #[derive(Debug, Clone, Copy, Default)]
 struct KeyCounts {
     rows: u32,
@@ -45,8 +45,8 @@ impl KeyCounts {
         }
     }
 
-    /// Odds of fraud and of critical fraud, in milli-decibans, drawn towards the `shares` of all rows as if those had been
-    /// seen in `weight` more rows.
+    /// Returns the log odds of fraud and of critical fraud, in milli-decibans. Both are smoothed towards the global
+    /// `base_rates`, which count as `weight` extra rows.
     fn odds(self, shares: (f64, f64), weight: f64) -> (i32, i32) {
         let smooth = |count: u32, share: f64| {
             let share = (f64::from(count) + weight * share) / (f64::from(self.rows) + weight);
@@ -55,14 +55,15 @@ impl KeyCounts {
         (smooth(self.frauds, shares.0), smooth(self.criticals, shares.1))
     }
 
-    /// Shares among these rows; half a case more on both sides, so that no share is 0 or 1.
+    /// Returns the fraud and critical fraud rates. Adds a pseudo-count of 0.5 per class so that no rate is 0 or 1.
     fn shares(self) -> (f64, f64) {
         let share = |count: u32| (f64::from(count) + 0.5) / (f64::from(self.rows) + 1.0);
         (share(self.frauds), share(self.criticals))
     }
 }
 
-/// Odds of fraud in the traffic that the records were sampled from, in milli-decibans; smoothed like those of a value.
+/// Returns the log odds of fraud in the population that the records were sampled from, in milli-decibans, smoothed like
+/// a category's odds.
 pub(super) fn prior(records: &[Record], sampling: &[f64], smoothing: f64) -> i32 {
     let sampled = records.iter().zip(sampling);
     let frauds: f64 = sampled.filter(|(record, _)| record.fraud).map(|(_, times)| times).sum();
@@ -75,7 +76,7 @@ fn log_odds(share: f64) -> i32 {
     libm::round(10_000.0 * libm::log10(share / (1.0 - share))) as i32
 }
 
-/// Single fields, and the pairs that say more than their parts.
+/// Returns the field sets to encode: every single field, plus pairs with informative interactions.
 fn keys() -> Vec<Vec<Field>> {
     let mut keys: Vec<Vec<Field>> = Field::ALL.iter().map(|field| vec![*field]).collect();
     keys.extend([
@@ -93,8 +94,8 @@ fn keys() -> Vec<Vec<Field>> {
 }
 
 impl Encoding {
-    /// Learns the tables from `records`, and makes the numbers of these records: the odds and counts of a row come from the
-    /// folds that it is not in, so that no row's number knows its outcome.
+    /// Fits the tables to `records` and returns them with the training feature matrix. Each row's odds and counts come
+    /// from the other folds, to prevent target leakage.
     pub(super) fn learn(records: &[Record], folds: u32, weight: f64, seed: u64) -> (Self, Matrix) {
         let folds = folds.max(2);
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
@@ -134,7 +135,8 @@ impl Encoding {
         }
         for fields in keys() {
             if !fields.iter().all(|field| varies(records, *field)) {
-                // The same everywhere, it tells nothing: alone its odds would tell of the folds, and with others theirs again.
+                // A constant field carries no information. Alone it would only encode the fold, and in a pair it would
+                // duplicate the other field.
                 continue;
             }
             let at = encoding.categories.len() as u16;
@@ -160,7 +162,7 @@ impl Encoding {
         (encoding, matrix)
     }
 
-    /// The numbers of records that the tables were not learned from.
+    /// Builds the feature matrix for records outside the training set.
     pub(super) fn numbers(&self, records: &[Record]) -> Matrix {
         let mut matrix: Matrix = vec![Vec::with_capacity(records.len()); self.features.len()];
         for record in records {
@@ -177,20 +179,20 @@ impl Encoding {
     }
 }
 
-/// Whether not all records have the same value.
+/// Returns whether `field` has more than one distinct value.
 fn varies(records: &[Record], field: Field) -> bool {
     let mut values = records.iter().map(|record| record.item.text(field));
     let first = values.next();
     values.any(|value| Some(value) != first)
 }
 
-/// The keys of all rows in one table.
+/// Per-key and per-fold counts for one category table.
 struct Column {
-    /// Every key, sorted, with what it was seen with in all rows.
+    /// Maps each key to its index in sorted order and its counts over all rows.
     seen: BTreeMap<String, (usize, KeyCounts)>,
-    /// Position of each row's key.
+    /// Key index of each row.
     key_of: Vec<usize>,
-    /// What each key was seen with in each fold; `key * folds + fold`.
+    /// Counts per key and fold, indexed by `key * folds + fold`.
     by_fold: Vec<KeyCounts>,
     all: Vec<KeyCounts>,
     folds: u32,
@@ -240,7 +242,7 @@ impl Column {
             .collect()
     }
 
-    /// One feature of all rows, from the folds that each row is not in.
+    /// Computes `feature` for each row, excluding the row's own fold.
     fn numbers(
         &self,
         feature: Feature,
@@ -266,7 +268,7 @@ impl Column {
                 match feature {
                     Feature::Odds(_) => outside.odds(shares, weight).0,
                     Feature::CriticalOdds(_) => outside.odds(shares, weight).1,
-                    // As many as a table made of all folds would hold.
+                    // Scale up to match the counts in a table built from all folds.
                     Feature::Count(_) => {
                         log_quantity(u64::from(outside.rows) * u64::from(self.folds) / u64::from(self.folds - 1))
                     }
@@ -305,7 +307,7 @@ fn learn_prices(records: &[Record], fields: Vec<Field>) -> PriceTable {
     }
 }
 
-/// The middle value, the lower one of two; 0 of none.
+/// Returns the lower median, or 0 if `values` is empty.
 fn median(values: &mut [i32]) -> i32 {
     values.sort_unstable();
     values.get(values.len().saturating_sub(1) / 2).copied().unwrap_or(0)
@@ -316,7 +318,7 @@ mod tests {
     use super::*;
     use portcullis_detectors::risk::DeclaredItem;
 
-    /// Rows of sellers with two declarations each, and outcomes by chance.
+    /// Generates records with random outcomes, two per seller.
     fn by_chance(rows: usize) -> Vec<Record> {
         let mut rng = ChaCha8Rng::seed_from_u64(5);
         (0..rows)
@@ -358,12 +360,12 @@ mod tests {
             picked.iter().sum::<f64>() / picked.len() as f64
         };
         let gap = mean(&matrix, true) - mean(&matrix, false);
-        assert!(gap.abs() < 30.0, "the own outcome shows: {gap}");
+        assert!(gap.abs() < 30.0, "target leakage: {gap}");
         let looked_up = encoding.numbers(&records);
         let naive = mean(&looked_up, true) - mean(&looked_up, false);
         assert!(
             naive > 150.0,
-            "the tables must know it, or this test shows nothing: {naive}"
+            "in-sample encoding must leak, or this test is vacuous: {naive}"
         );
     }
 

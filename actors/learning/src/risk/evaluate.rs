@@ -1,4 +1,4 @@
-//! How good a risk model is on declarations of a later time.
+//! Evaluates a risk model on held-out declarations from a later period.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -11,43 +11,43 @@ use super::records::Record;
 use super::train::{TrainError, TrainOptions, train, train_with};
 use crate::Estimate;
 
-/// The shares of all declarations that are reviewed, in percent.
+/// Percentages of top-ranked declarations at which precision and recall are reported.
 const REVIEWED: [usize; 4] = [1, 2, 5, 10];
 
-/// How good a model is. Figures by share of declarations reviewed have the percentage as key: "1", "2", "5", "10".
+/// Evaluation metrics of a risk model. Maps are keyed by the percentage of declarations reviewed: "1", "2", "5", "10".
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RiskReport {
-    /// Chance that a fraud ranks above a declaration without fraud.
+    /// Area under the ROC curve: the probability that a fraudulent declaration ranks above a compliant one.
     pub auc: f64,
-    /// Its 95 % interval.
+    /// The 95 % confidence interval of `auc`.
     pub auc_interval: Interval,
     /// Share of frauds among the declarations reviewed.
     pub precision_at: BTreeMap<String, Estimate>,
-    /// Share of all frauds that is among the declarations reviewed.
+    /// Share of all frauds captured by the declarations reviewed.
     pub recall_at: BTreeMap<String, Estimate>,
     /// Mean squared error of the probabilities.
     pub brier: Estimate,
     /// Expected calibration error in ten bins of equal width.
     pub ece: Estimate,
-    /// The same ranking, asked for critical fraud.
+    /// Recall of critical fraud under the same ranking.
     pub critical: CriticalReport,
-    /// Seconds that learning took.
+    /// Training time in seconds.
     pub fit_s: f64,
-    /// Microseconds that scoring one declaration took, on one core.
+    /// Scoring time per declaration on one core, in microseconds.
     pub score_us_per_row: f64,
 }
 
-/// How well the ranking finds critical fraud.
+/// Ranking metrics for critical fraud.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct CriticalReport {
-    /// Share of all critical frauds that is among the declarations reviewed.
+    /// Share of all critical frauds captured by the declarations reviewed.
     pub recall_at: BTreeMap<String, Estimate>,
 }
 
-/// Learns from `records`, and measures on `test`, which is of a later time and is used for nothing else. With `valid`, the
-/// number of trees and the calibration are chosen on it; without, on the later part of `records`.
+/// Trains on `records` and evaluates on `test`, a held-out set from a later period. The tree count and calibration are
+/// chosen on `valid` if given, otherwise on the most recent part of `records`.
 ///
-/// All figures but the two times are the same for the same data, options and seed.
+/// All metrics except the two timings are deterministic for the same data, options and seed.
 pub fn evaluate(
     records: &[Record],
     test: &[Record],
@@ -67,7 +67,7 @@ pub fn evaluate(
 /// A declaration with its score.
 type Ranked<'a> = (i32, &'a Record);
 
-/// Measures a model on declarations that it has not seen. `fit_s` is handed on; `seed` decides the resamples.
+/// Evaluates a model on held-out declarations. `fit_s` is copied into the report, and `seed` seeds the bootstrap.
 pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> RiskReport {
     let begin = Instant::now();
     let scored: Vec<Score> = test.iter().map(|record| model.score(&record.item)).collect();
@@ -80,7 +80,7 @@ pub fn measure(model: &RiskModel, test: &[Record], fit_s: f64, seed: u64) -> Ris
     let frauds: Vec<bool> = test.iter().map(|record| record.fraud).collect();
     let area = area_under_curve(&scores, &frauds);
     let mut order: Vec<Ranked<'_>> = scores.iter().copied().zip(test).collect();
-    // The riskiest first; equals stay in the order of time.
+    // Highest risk first. The stable sort keeps ties in chronological order.
     order.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
     let at = |figure: &dyn Fn(&[Ranked<'_>]) -> Estimate| {
         REVIEWED

@@ -15,34 +15,35 @@ use super::records::Record;
 pub struct Examined {
     /// Identifies the inspection.
     pub id: String,
-    /// When it was announced; prices are converted at the rates of that day.
+    /// Announcement time. Prices are converted at that day's exchange rates.
     pub at: Timestamp,
-    /// That day, as `YYYY-MM-DD`.
+    /// Announcement date, as `YYYY-MM-DD`.
     pub date: String,
-    /// What was declared.
+    /// The declared cargo.
     pub manifest: Manifest,
     /// The threat families that the examination found.
     pub found: Vec<ThreatFamily>,
-    /// The probability that it was examined: above 0, at most 1.
+    /// The probability that the container was selected for examination, in (0, 1].
     pub probability: f64,
 }
 
 /// The input of [`train_weighted`](super::train_weighted).
 #[derive(Debug, Clone, Default)]
 pub struct TrainingSet {
-    /// In time order.
+    /// Training records in chronological order.
     pub records: Vec<Record>,
-    /// One for each record.
+    /// The examination probability of each record.
     pub probabilities: Vec<f64>,
-    /// The currency of all prices; none if no price is stated.
+    /// The currency of all prices, or `None` if no price is declared.
     pub currency: Option<String>,
-    /// How many prices were left out, because no exchange rate converts them.
+    /// Number of prices dropped for lack of an exchange rate.
     pub prices_left_out: usize,
 }
 
 impl TrainingSet {
-    /// A find of `family`, or of any family if none is given, counts as fraud. Prices are converted to `currency`: by default the
-    /// base currency of `rates`, or else the one that is declared most often.
+    /// Builds a training set in which a find of `family` (or of any family, if `None`) counts as fraud. Prices are
+    /// converted to `currency`, which defaults to the base currency of `rates`, then to the most common declared
+    /// currency.
     pub fn of(
         examined: &[Examined],
         family: Option<ThreatFamily>,
@@ -140,7 +141,8 @@ mod tests {
 
     #[test]
     fn training_from_outcomes_recovers_the_rates_of_all_traffic() {
-        // Tip-offs catch every find, and one clean container in ten is drawn. The true odds are 1 : 10 for EC and 1 : 90 for DE.
+        // Tip-offs catch every find, and 10 % of clean containers are sampled. The true odds are 1 : 10 for EC and 1 :
+        // 90 for DE.
         let outcomes: Vec<Examined> = (0..4_000)
             .map(|at| {
                 let (origin, found) = match at % 2 {

@@ -1,4 +1,5 @@
-//! Missing inputs in training: a model learns what the other inputs say without them, and nothing from their absence.
+//! Handles missing inputs in training, so that the model falls back on the remaining inputs and does not treat absence
+//! as a signal.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,15 @@ use super::encode::Encoding;
 use super::records::Record;
 use crate::boosting::Matrix;
 
-/// Of a hundred rows, so many have inputs left out in a model for manifests, which often lack some.
+/// Percentage of rows subject to input dropout in a manifest model. Manifests are often incomplete.
 const MANIFEST_ROWS_PERCENT: u32 = 15;
-/// The same in a model with fields that only customs systems know: their records are nearly always complete.
+/// Percentage of rows subject to input dropout in a model that uses customs-only fields. Customs records are nearly
+/// always complete.
 const CUSTOMS_ROWS_PERCENT: u32 = 5;
-/// Keeps these draws apart from those of the folds, which have the same seed.
+/// Keeps dropout independent of fold assignment, which uses the same seed.
 const STREAM: u64 = 1;
 
-/// Of a hundred rows with inputs left out, so many lose this one.
+/// Returns the probability, in percent, that a row selected for dropout loses `input`.
 fn percent(input: Input) -> u32 {
     match input {
         Input::Price => 80,
@@ -27,7 +29,7 @@ fn percent(input: Input) -> u32 {
     }
 }
 
-/// Marks as missing every number that is computed from an input which its record lacks, or which is left out at random.
+/// Sets a feature to `MISSING` wherever one of its inputs is absent from the record or is dropped at random.
 pub(super) fn leave_out(matrix: &mut Matrix, records: &[Record], encoding: &Encoding, seed: u64) {
     let mut fields = encoding.categories.iter().flat_map(|table| &table.fields);
     let rows_percent = match fields.all(|field| Input::of(*field).is_some()) {
@@ -51,8 +53,8 @@ pub(super) fn leave_out(matrix: &mut Matrix, records: &[Record], encoding: &Enco
     }
 }
 
-/// A weight of at most 1 for each record, with which fraud is as common among those that lack the same inputs as among all.
-/// Complete records weigh 1. `sampling` is how often each record counts.
+/// Returns a weight of at most 1 per record, such that each group of records with the same missing inputs has the
+/// overall fraud rate. Complete records get weight 1. Rates are computed with `sample_weights`.
 pub(super) fn neutral_weights(records: &[Record], sampling: &[f64]) -> Vec<f64> {
     let mut all = [0.0_f64; 2];
     let mut groups: BTreeMap<Inputs, [f64; 2]> = BTreeMap::new();
@@ -71,7 +73,7 @@ pub(super) fn neutral_weights(records: &[Record], sampling: &[f64]) -> Vec<f64> 
     records.iter().map(weight).collect()
 }
 
-/// The least and the greatest number of each feature; `(MISSING, MISSING)` for one that no row has.
+/// Returns each feature's minimum and maximum, or `(MISSING, MISSING)` if it is missing from every row.
 pub(super) fn ranges(matrix: &Matrix) -> Vec<(i32, i32)> {
     let range = |column: &Vec<i32>| {
         let stated = || column.iter().copied().filter(|value| *value != MISSING);

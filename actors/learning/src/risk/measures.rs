@@ -1,4 +1,4 @@
-//! How good a ranking and its probabilities are, each figure with a 95 % interval.
+//! Ranking and calibration metrics with 95 % confidence intervals.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
@@ -6,22 +6,21 @@ use serde::Serialize;
 
 use crate::estimate::{Estimate, Z};
 
-/// Resamples of a bootstrap.
 const RESAMPLES: usize = 200;
 
-/// Bins of equal width in which claimed and observed shares are compared.
+/// Number of equal-width bins for comparing predicted and observed rates.
 const BINS: usize = 10;
 
-/// The ends of a 95 % interval.
+/// A 95 % confidence interval.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Interval {
-    /// Lower end.
+    /// Lower bound.
     pub low: f64,
-    /// Upper end.
+    /// Upper bound.
     pub high: f64,
 }
 
-/// The area under the curve of hits against false alarms, with the interval of DeLong (1988). Ties count half.
+/// Returns the area under the ROC curve with its DeLong (1988) confidence interval. Ties count as half.
 pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
     let pick = |wanted: bool| {
         let mut picked: Vec<i32> = scores
@@ -41,7 +40,7 @@ pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
             high: 1.0,
         };
     }
-    // The share of the others that lie below a score; ties count half.
+    // Fraction of `others` below `score`. Ties count as half.
     let below = |score: i32, others: &[i32]| {
         let less = others.partition_point(|other| *other < score);
         let up_to = others.partition_point(|other| *other <= score);
@@ -63,7 +62,7 @@ pub(super) fn area_under_curve(scores: &[i32], outcomes: &[bool]) -> Estimate {
     }
 }
 
-/// Mean squared distance of probabilities from outcomes (Brier 1950).
+/// Returns the mean squared error of the predicted probabilities (Brier 1950).
 pub(super) fn brier(probabilities: &[f64], outcomes: &[bool], rows: &[usize]) -> f64 {
     let sum: f64 = rows
         .iter()
@@ -76,8 +75,8 @@ pub(super) fn brier(probabilities: &[f64], outcomes: &[bool], rows: &[usize]) ->
     sum / rows.len().max(1) as f64
 }
 
-/// Expected calibration error: in ten bins of equal width, the distance of the mean probability from the share of frauds,
-/// each bin by its rows (Naeini 2015).
+/// Returns the expected calibration error (Naeini 2015): the gap between mean predicted probability and fraud rate in
+/// ten equal-width bins, weighted by bin size.
 pub(super) fn calibration_error(probabilities: &[f64], outcomes: &[bool], rows: &[usize]) -> f64 {
     let mut differences = [0.0; BINS];
     for row in rows {
@@ -92,8 +91,8 @@ pub(super) fn calibration_error(probabilities: &[f64], outcomes: &[bool], rows: 
     differences.iter().map(|difference| difference.abs()).sum::<f64>() / rows.len().max(1) as f64
 }
 
-/// A figure of many rows, with the middle 95 % of what it is on rows drawn again with replacement (basic bootstrap: an error
-/// that resampling adds on top is taken off again).
+/// Computes `statistic` over all rows with a 95 % confidence interval. Uses the basic (reverse percentile) bootstrap,
+/// which corrects for resampling bias.
 pub(super) fn bootstrap(rows: usize, seed: u64, figure: impl Fn(&[usize]) -> f64) -> Estimate {
     let all: Vec<usize> = (0..rows).collect();
     let value = figure(&all);
@@ -175,6 +174,6 @@ mod tests {
         let found = bootstrap(values.len(), 3, mean);
         let half = Z * 0.5 / libm::sqrt(1000.0);
         assert!((found.high - found.low - 2.0 * half).abs() < 0.5 * half, "{found:?}");
-        assert_eq!(found, bootstrap(values.len(), 3, mean), "the seed decides");
+        assert_eq!(found, bootstrap(values.len(), 3, mean), "must be deterministic");
     }
 }

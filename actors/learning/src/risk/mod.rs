@@ -1,13 +1,14 @@
-//! Which declared goods items are fraud, learned from past outcomes.
+//! Trains a model that predicts fraud in declared goods items from past outcomes.
 //!
-//! - [`read_records`]: declarations with outcomes, from a file
-//! - [`TrainingSet`]: the same from examination records
-//! - [`train`]: a model from them, for [`portcullis_detectors::risk`] to score with
-//! - [`evaluate`]: how good it is on a later time
+//! - [`read_records`] loads labelled declarations from a file.
+//! - [`TrainingSet`] builds labelled declarations from examination records.
+//! - [`train`] fits a model for [`portcullis_detectors::risk`].
+//! - [`evaluate`] tests a model on a later period.
 //!
-//! Trees are boosted on single numbers: the smoothed odds of fraud of each value (of a field, or of some together), how often
-//! it was seen, prices and masses. The odds of a training row never come from its own outcome. Rows are never drawn twice:
-//! that ruins the calibration and buys no ranking. Some rows have inputs left out at random, so that the model can do without them.
+//! The model is an ensemble of gradient-boosted trees. Its features are prices, masses, and the frequency and smoothed
+//! fraud odds of each value of a field or field pair. A training row's odds never depend on its own outcome. Rows are
+//! not oversampled, because that ruins calibration without improving ranking. Inputs are randomly dropped from some
+//! rows, so that the model tolerates missing data.
 
 mod days;
 mod encode;

@@ -12,7 +12,7 @@ use thiserror::Error;
 use super::days::{self, NotDays};
 use portcullis_detectors::table::{Row, Table, TableError, shortened};
 
-/// The columns of the table, which may stand in any order and beside others.
+/// The required columns. They may appear in any order, and extra columns are allowed.
 pub const COLUMNS: [&str; 22] = [
     "Declaration ID",
     "Date",
@@ -38,87 +38,88 @@ pub const COLUMNS: [&str; 22] = [
     "Critical Fraud",
 ];
 
-/// A column that may stand beside them. All rows that fill it in must agree.
+/// An optional column. All its non-empty cells must have the same value.
 const CURRENCY: &str = "Currency";
 
-/// The largest table, bytes. All rows are in memory while a model is learned from them.
+/// Maximum table size. Training holds all rows in memory.
 const BYTES_MAX: u64 = 1 << 30;
-/// No quantity may be greater: a thousand million tonnes, or as many millions of the currency.
+/// Upper limit for quantities: a billion tonnes (in kg), or a trillion currency units.
 const QUANTITY_MOST: f64 = 1e12;
 
-/// One declared goods item and what an inspection found.
+/// A declared goods item with its inspection outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// Number of the declaration.
+    /// Declaration number.
     pub id: String,
-    /// Day of the declaration as `YYYY-MM-DD`, so that texts sort by time.
+    /// Declaration date as `YYYY-MM-DD`, which sorts chronologically.
     pub date: String,
-    /// What was declared.
+    /// The declared item.
     pub item: DeclaredItem,
-    /// Whether it was fraud of any kind.
+    /// Whether any fraud was found.
     pub fraud: bool,
-    /// Whether it was critical: drugs, weapons, counterfeit goods, false origin (class 2 of the column Critical Fraud).
+    /// Whether the fraud was critical: drugs, weapons, counterfeit goods or false origin (class 2 in the Critical Fraud
+    /// column).
     pub critical: bool,
 }
 
-/// Why a file is not a list of declarations with outcomes.
+/// An error reading a file of labelled declarations.
 #[derive(Debug, Error)]
 pub enum RecordsError {
     /// The file cannot be read.
     #[error("{file}: {source}")]
     File {
-        /// Which file.
+        /// The file name.
         file: String,
-        /// Why.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// It is larger than the limit.
+    /// The file exceeds the size limit.
     #[error("{file}: the file is larger than {BYTES_MAX} bytes; train on a subset of the declarations")]
     TooLarge {
-        /// Which file.
+        /// The file name.
         file: String,
     },
-    /// It is not a table with the expected columns.
+    /// The table is malformed or lacks a required column.
     #[error("{file}: {source}")]
     Table {
-        /// Which file.
+        /// The file name.
         file: String,
-        /// Where and why.
+        /// The parse error.
         source: TableError,
     },
-    /// A value is not what its column needs.
+    /// A cell's value is invalid for its column.
     #[error("{file}, line {line}, column {column:?}: {found:?} is not {expected}")]
     Value {
-        /// Which file.
+        /// The file name.
         file: String,
-        /// Number of the line, from 1.
+        /// Line number, starting at 1.
         line: u64,
         /// Name of the column.
         column: &'static str,
-        /// What stands there, shortened.
+        /// The cell's text, truncated if long.
         found: String,
-        /// What should.
+        /// Description of the valid values.
         expected: &'static str,
     },
-    /// A value that can mean two things.
+    /// A number or date is ambiguous.
     #[error("{file}, line {line}, column {column:?}: {found:?} could be {meanings}; {instead}")]
     Ambiguous {
-        /// Which file.
+        /// The file name.
         file: String,
-        /// Number of the line, from 1.
+        /// Line number, starting at 1.
         line: u64,
         /// Name of the column.
         column: &'static str,
-        /// What stands there, shortened.
+        /// The cell's text, truncated if long.
         found: String,
-        /// What it can mean, such as `1.234 or 1234`.
+        /// The possible interpretations, such as `1.234 or 1234`.
         meanings: String,
-        /// What to write.
+        /// Advice on writing the value unambiguously.
         instead: &'static str,
     },
 }
 
-/// Reads a file of declarations, and orders them by day; those of one day keep their order.
+/// Reads a file of declarations and sorts them by date. The sort is stable.
 pub fn read_records(path: &Path) -> Result<Vec<Record>, RecordsError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| RecordsError::File {
@@ -128,7 +129,7 @@ pub fn read_records(path: &Path) -> Result<Vec<Record>, RecordsError> {
     records_from(file, &name)
 }
 
-/// Like [`read_records`], from anything that can be read; `name` stands in the errors.
+/// Like [`read_records`], for any reader. `name` identifies the input in errors.
 pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, RecordsError> {
     let mut bytes = Vec::new();
     input
@@ -171,7 +172,7 @@ pub fn records_from(input: impl Read, name: &str) -> Result<Vec<Record>, Records
     Ok(records)
 }
 
-/// Refuses prices in more than one currency, which a model would compare as they stand.
+/// Rejects mixed currencies, because the model compares prices without conversion.
 fn check_currency(table: &Table, file: &str) -> Result<(), RecordsError> {
     let Some(column) = table.column(CURRENCY) else {
         return Ok(());
@@ -211,7 +212,7 @@ fn not_days(wrong: &NotDays, file: &str) -> RecordsError {
     }
 }
 
-/// Positions in [`COLUMNS`].
+/// Indices into [`COLUMNS`].
 const DATE: usize = 1;
 const HS6: usize = 12;
 const QUANTITIES: [usize; 5] = [15, 18, 19, 20, 21];
@@ -219,7 +220,7 @@ const QUANTITIES: [usize; 5] = [15, 18, 19, 20, 21];
 /// The values of one row.
 struct Cells<'a> {
     row: Row<'a>,
-    /// Where each of [`COLUMNS`] is.
+    /// The position in the table of each of [`COLUMNS`].
     columns: &'a [usize; COLUMNS.len()],
     file: &'a str,
 }
@@ -229,12 +230,12 @@ impl Cells<'_> {
         self.row.text(self.columns[at])
     }
 
-    /// An identifier or a code.
+    /// Reads an identifier or code.
     fn code(&self, at: usize) -> String {
         self.row.code(self.columns[at]).into_owned()
     }
 
-    /// A country: two letters, or nothing.
+    /// Reads a two-letter country code, which may be empty.
     fn country(&self, at: usize) -> Result<String, RecordsError> {
         let code = self.code(at).to_ascii_uppercase();
         let proper = code.is_empty() || (code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_uppercase()));
@@ -243,7 +244,7 @@ impl Cells<'_> {
             .ok_or_else(|| self.wrong(at, "a two-letter country code"))
     }
 
-    /// Six digits. Spreadsheets take them for a number, which has no zero before it.
+    /// Reads a six-digit HS code, restoring the leading zero that spreadsheets drop.
     fn hs6(&self) -> String {
         let code = self.code(HS6);
         let digits = code.bytes().all(|byte| byte.is_ascii_digit());
@@ -281,7 +282,7 @@ impl Cells<'_> {
         })
     }
 
-    /// A quantity in thousandths; an empty cell counts as 0.
+    /// Reads a quantity in thousandths. An empty cell counts as 0.
     fn thousandths(&self, at: usize) -> Result<u64, RecordsError> {
         const EXPECTED: &str = "a number from 0 to 1,000,000,000,000";
         if self.text(at).is_empty() {
@@ -330,7 +331,8 @@ impl Cells<'_> {
     }
 }
 
-/// Values of one column that differ in nothing but letter case are one: the spelling that occurs most often, or first in the alphabet.
+/// Replaces values in a column that differ only in case with their most frequent spelling. Ties are broken
+/// alphabetically.
 fn unite_spellings(records: &mut [Record]) {
     let fields: [fn(&mut DeclaredItem) -> &mut String; 12] = [
         |item| &mut item.office,
@@ -350,7 +352,7 @@ fn unite_spellings(records: &mut [Record]) {
         let mut spellings: BTreeMap<String, BTreeMap<String, u32>> = BTreeMap::new();
         for record in &mut *records {
             let value = field(&mut record.item);
-            // Nearly all codes are capitals and digits, of which there is one spelling.
+            // Nearly all codes consist of uppercase letters and digits, and have only one spelling.
             if value.chars().any(char::is_lowercase) {
                 spellings.entry(value.to_uppercase()).or_default();
             }
@@ -465,7 +467,7 @@ mod tests {
         assert!(message(&file(&[ROW, "1,2,3"])).contains("line 3 has 3 values"));
     }
 
-    /// The table as a spreadsheet of a country with decimal commas saves it.
+    /// Converts CSV to the format that spreadsheets export in decimal-comma locales.
     fn by_spreadsheet(text: &str) -> String {
         text.replace(',', ";").replace('.', ",")
     }

@@ -1,4 +1,5 @@
-//! Learning a risk model: trees and calibration are chosen on the later part, then all is learned again from everything.
+//! Trains a risk model. The tree count and calibration are tuned on the most recent records, then the model is refitted
+//! on all records.
 
 use portcullis_detectors::risk::{InvalidModel, ModelParts, RiskModel, TrainingData};
 use thiserror::Error;
@@ -9,34 +10,34 @@ use super::records::Record;
 use super::weighting::weights_help;
 use crate::boosting::{self, Boosted, Calibration, Choice, Growth, Matrix, Rows, fit};
 
-/// How to learn. The defaults were chosen on the last quarter of a training year.
+/// Training hyperparameters. The defaults were tuned on the last quarter of a year of training data.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TrainOptions {
-    /// Decides folds and samples; the same seed gives the same model.
+    /// Seeds fold assignment and subsampling. The same seed gives the same model.
     pub seed: u64,
-    /// Greatest number of trees.
+    /// Maximum number of trees.
     pub trees: usize,
-    /// Trees without a gain on the later part after which no more are tried.
+    /// Training stops early after this many trees without improvement on the validation set.
     pub patience: usize,
-    /// Share of its step that a tree may take, above 0 and up to 1.
+    /// Shrinkage applied to each tree, in (0, 1].
     pub learning_rate: f64,
-    /// Greatest number of leaves of a tree.
+    /// Maximum number of leaves per tree.
     pub leaves: usize,
-    /// Least curvature of the loss in a leaf: about five times as many rows of even odds.
+    /// Minimum sum of loss Hessians in a leaf. One unit is about five rows at even odds.
     pub child_curvature: f64,
-    /// Draws the values of leaves to zero.
+    /// L2 regularisation of leaf values.
     pub l2: f64,
-    /// Share of the rows that each tree sees.
+    /// Fraction of rows sampled for each tree.
     pub row_share: f64,
-    /// Share of the features that each tree sees.
+    /// Fraction of features sampled for each tree.
     pub feature_share: f64,
-    /// How often a row of critical fraud counts. Calibration makes up for it.
+    /// Weight of critical fraud rows. Calibration corrects the resulting bias.
     pub critical_weight: f64,
-    /// Share of the rows, the latest, on which trees and calibration are chosen.
+    /// Fraction of rows, the most recent, held out to tune the tree count and calibration.
     pub later_share: f64,
-    /// Parts in which a row's own outcome is kept from its numbers.
+    /// Number of folds for out-of-fold target encoding.
     pub folds: u32,
-    /// As how many rows the share of all rows counts in the odds of one value.
+    /// Weight of the global prior in target encoding, in rows.
     pub smoothing: f64,
 }
 
@@ -60,38 +61,38 @@ impl Default for TrainOptions {
     }
 }
 
-/// Why nothing can be learned.
+/// An error training a risk model.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TrainError {
-    /// Too little to learn from.
+    /// The training or validation set is too small.
     #[error(
         "{part} has {rows} declarations, {frauds} of them fraud; at least {ROWS_LEAST} are needed, with \
          {OUTCOMES_LEAST} of each outcome: use a longer period"
     )]
     TooFew {
-        /// Which part of the data.
+        /// Name of the split.
         part: &'static str,
-        /// How many declarations it has.
+        /// Number of declarations in the split.
         rows: usize,
-        /// How many of them are fraud.
+        /// Number of fraudulent declarations in the split.
         frauds: usize,
     },
-    /// An option outside its range.
+    /// An option is out of range.
     #[error("option {option}: {why}")]
     Option {
-        /// Its name.
+        /// The option name.
         option: &'static str,
-        /// What it must be.
+        /// The violated constraint.
         why: &'static str,
     },
-    /// More values or trees than a model may have.
+    /// The trained model is invalid, for example because it has too many categories or trees.
     #[error(transparent)]
     Model(#[from] InvalidModel),
 }
 
-/// Least number of declarations in each part of the data.
+/// Minimum number of declarations in each split.
 const ROWS_LEAST: usize = 100;
-/// Least number of declarations of each outcome in each part.
+/// Minimum number of declarations per outcome in each split.
 const OUTCOMES_LEAST: usize = 10;
 
 impl TrainOptions {
@@ -109,7 +110,7 @@ impl TrainOptions {
         }
     }
 
-    /// Refuses options outside their range.
+    /// Validates that every option is in range.
     pub fn check(&self) -> Result<(), TrainError> {
         let share = |value: f64| value > 0.0 && value <= 1.0;
         let need = |holds: bool, option, why| {
@@ -158,19 +159,20 @@ impl TrainOptions {
     }
 }
 
-/// Learns a model from `records`, which are in the order of time.
+/// Trains a model on `records`, which must be in chronological order.
 ///
-/// A first model learns from the earlier part; the later part decides how many trees it takes and how scores become odds.
-/// The model that is returned learns from all records with these choices. `progress` is told how many trees of how many
-/// are done. The records do not say which currency their prices are in: [`RiskModel::priced_in`] adds that.
+/// A preliminary model is trained on the earlier records, and the tree count and calibration are tuned on the later
+/// ones. The returned model is then trained on all records with those settings. `progress` receives the completed and
+/// total tree counts. Records carry no currency, so set it with [`RiskModel::priced_in`].
 pub fn train(records: &[Record], options: &TrainOptions, progress: &dyn Fn(u64, u64)) -> Result<RiskModel, TrainError> {
     train_weighted(records, &vec![1.0; records.len()], options, progress)
 }
 
-/// Like [`train`], for records that were selected unequally: `probabilities` has, for each, the probability that it was examined.
+/// Like [`train`], for a biased sample. `probabilities` gives each record's probability of being examined.
 ///
-/// Each record counts in inverse proportion to it (Horvitz and Thompson), so that scores and the prior describe all traffic and not
-/// only the selected part. The trees and the calibration each use these weights only if that predicts the later records better.
+/// Records get inverse-probability (Horvitz-Thompson) weights, so that scores and the prior describe all traffic, not
+/// just the examined part. The trees and the calibration each use these weights only if that improves predictions on
+/// the validation set.
 pub fn train_weighted(
     records: &[Record],
     probabilities: &[f64],
@@ -191,8 +193,8 @@ pub fn train_weighted(
     finish(&Sample::new(records, probabilities), plan, options, progress)
 }
 
-/// Like [`train`], with the later part given: all of `records` are learned from, and `later` only decides the number of trees
-/// and the calibration.
+/// Like [`train`], with an explicit validation set. Trains on all of `records`, and uses `validation` only to tune the
+/// tree count and calibration.
 pub fn train_with(
     records: &[Record],
     later: &[Record],
@@ -204,7 +206,8 @@ pub fn train_with(
     finish(&all, plan, options, progress)
 }
 
-/// Records, and how often each counts: 1 on average, so that limits in rows keep their meaning.
+/// Records with inverse-probability weights. The weights are normalised to a mean of 1, so that limits expressed in
+/// rows still apply.
 struct Sample<'a> {
     records: &'a [Record],
     sampling: Vec<f64>,
@@ -222,7 +225,7 @@ impl<'a> Sample<'a> {
         self.sampling.iter().all(|times| (times - 1.0).abs() < 1e-9)
     }
 
-    /// How much each record counts for the trees, with or without its sampling weight.
+    /// Returns each record's boosting weight, which includes its sample weight if `weighted` is set.
     fn weights(&self, options: &TrainOptions, weighted: bool) -> Vec<f64> {
         let equal = vec![1.0; self.records.len()];
         let sampling = if weighted { &self.sampling } else { &equal };
@@ -248,11 +251,11 @@ fn outcomes(records: &[Record]) -> Vec<bool> {
     records.iter().map(|record| record.fraud).collect()
 }
 
-/// What the later part decides.
+/// Settings tuned on the validation set.
 #[derive(Debug, Clone, Copy)]
 struct Plan {
     choice: Choice,
-    /// The trees learn with the sampling weights. The prior always uses them.
+    /// Whether the trees are trained with the sample weights. The prior always uses them.
     weighted: bool,
 }
 
@@ -312,7 +315,7 @@ fn log_odds(scores: &[f64], Calibration { slope, offset }: Calibration) -> Vec<f
     scores.iter().map(|score| offset + slope * score).collect()
 }
 
-/// The uncalibrated scores that so many `trees` from `learning` give to the `rows` of `numbers`.
+/// Fits `trees` trees on `training` and returns the uncalibrated scores of the first `rows` rows of `features`.
 fn raw_scores(learning: Rows<'_>, trees: usize, options: &TrainOptions, numbers: &Matrix, rows: usize) -> Vec<f64> {
     let boosted = fit(learning, trees, &options.growth(), |_, _| true);
     let of_row = |row| {
@@ -353,8 +356,8 @@ fn finish(
     Ok(model.trained_on(data)?)
 }
 
-/// What a model was learned from, for people. Days are the ten characters that the reader of records makes sure of; those of
-/// records made otherwise are shortened.
+/// Builds a human-readable name that describes the training data. Dates are truncated to ten characters, because only
+/// records read from a file are guaranteed to use `YYYY-MM-DD`.
 fn name(records: &[Record], options: &TrainOptions) -> String {
     let day =
         |record: Option<&Record>| -> String { record.iter().flat_map(|record| record.date.chars()).take(10).collect() };

@@ -1,15 +1,16 @@
-//! Whether trees learn with inverse-probability weights, decided by importance-weighted validation (Sugiyama, Krauledat and
-//! Müller, JMLR 8 (2007) 985).
+//! Decides whether to train with inverse-probability weights, using importance-weighted validation (Sugiyama, Krauledat
+//! and Müller, JMLR 8 (2007) 985).
 //!
-//! Where selection depends only on what the model sees, the weights remove no bias, and a few random draws outweigh all other
-//! outcomes. Where it depends on more, as on a scan or a tip-off, a model without them learns its own selection. So both models are
-//! trained, and compared on the later part with the weights, which makes that part stand for all traffic.
+//! If selection depends only on the model's features, weighting removes no bias and lets a few randomly sampled rows
+//! dominate. If it also depends on other information, such as a scan or a tip-off, an unweighted model learns the
+//! selection bias. Both models are therefore trained, then compared on a validation set that is weighted to represent
+//! all traffic.
 
-/// Standard errors by which the weighted model must be better. The other one has less variance, so it gets the close calls.
+/// Improvement that the weighted model must achieve. The unweighted model has lower variance, so it wins close calls.
 const MARGIN: f64 = 1.0;
 
-/// Whether the `weighted` model predicts the outcomes better than the `unweighted` one. Both are natural-log odds by row;
-/// `sampling` is how often each row counts.
+/// Returns whether the `weighted` model has a significantly lower log loss than the `unweighted` model. Both slices
+/// hold natural-log odds per row.
 pub(super) fn weights_help(weighted: &[f64], unweighted: &[f64], outcomes: &[bool], sampling: &[f64]) -> bool {
     let loss = |odds: f64, fraud: bool| libm::log1p(libm::exp(if fraud { -odds } else { odds }));
     let rows = weighted.iter().zip(unweighted).zip(outcomes).zip(sampling);
@@ -39,7 +40,8 @@ mod tests {
 
     #[test]
     fn a_model_does_not_learn_its_own_selection() {
-        // All goods from EC are scanned, which finds their fraud. Otherwise one in twenty is examined. DE has twice the fraud.
+        // All goods from EC are scanned, so all their fraud is found. Of the other goods, 5 % are examined. DE has
+        // twice the fraud rate.
         let mut noise = Noise::new(1, 0);
         let (mut records, mut probabilities) = (Vec::new(), Vec::new());
         for row in 0..40_000 {

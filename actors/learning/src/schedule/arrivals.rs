@@ -1,4 +1,4 @@
-//! Who comes when, and which lanes there are.
+//! Inputs to the scheduling simulation: container arrivals and lane models.
 
 use portcullis_domain::evidence::Modality;
 use thiserror::Error;
@@ -8,44 +8,44 @@ use portcullis_detectors::table::{Place, Table, TableError};
 
 const COLUMNS: [&str; 4] = ["ready_s", "due_s", "needs", "priority"];
 const DAY_MS: f64 = 86_400_000.0;
-/// How much more and less than the mean comes while it is busy and while it is quiet, and for how long on average, minutes.
+/// Multipliers of the mean arrival rate in busy and quiet periods, and the mean length of a period.
 const BURST: (f64, f64) = (1.6, 0.4);
 const BURST_MINUTES: f64 = 45.0;
-/// Share of containers with a time to leave, and how soon that is after they come, minutes.
+/// Share of containers with a deadline, and the range of times from arrival to deadline.
 const URGENT: f64 = 0.25;
 const URGENT_MINUTES: (f64, f64) = (10.0, 30.0);
-/// Deviation of the natural logarithm of how long passes take.
+/// Standard deviation of the natural logarithm of pass duration.
 const EFFORT_SPREAD: f64 = 0.25;
-/// Most arrivals of one table: some years of a busy port.
+/// Maximum number of arrivals per run: several years of traffic at a busy port.
 const ARRIVALS_MAX: usize = 5_000_000;
 
-/// A container that comes to the lanes.
+/// A container arriving for a scan.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Arrival {
-    /// From when on it can be called up, milliseconds from the start.
+    /// Earliest call-up time, in milliseconds since the start.
     pub ready_ms: u64,
-    /// When it must be through.
+    /// Deadline for completing the scan, in milliseconds since the start.
     pub due_ms: Option<u64>,
-    /// What has to measure it.
+    /// Required modalities.
     pub needs: Vec<Modality>,
-    /// Higher goes first.
+    /// Higher priorities are served first.
     pub priority: u8,
-    /// How long its pass takes against the mean of its lane.
+    /// Pass duration as a multiple of the lane's mean.
     pub effort: f64,
 }
 
-/// A lane as it is simulated.
+/// A simulated lane.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LaneModel {
-    /// What it measures.
+    /// Supported modalities.
     pub can: Vec<Modality>,
-    /// What a pass takes on average, milliseconds.
+    /// Mean pass duration in milliseconds.
     pub pass_ms: u64,
 }
 
 impl LaneModel {
-    /// So many lanes: half with an X-ray portal, a quarter that also measures radiation, and a quarter that has NQR besides. Who
-    /// measures more takes longer.
+    /// Creates `count` lanes: half with X-ray only, a quarter with X-ray and radiation, and a quarter with X-ray,
+    /// radiation and NQR. Lanes with more modalities are slower.
     pub fn mixed(count: usize) -> Vec<Self> {
         const ALL: [Modality; 3] = [Modality::Radiography, Modality::Radiation, Modality::Nqr];
         (0..count)
@@ -64,17 +64,17 @@ impl LaneModel {
     }
 }
 
-/// Traffic that is generated: bursts, a quarter of the containers in a hurry, one in three with needs beyond an X-ray image.
+/// Generates bursty traffic in which 25 % of containers have a deadline and 30 % need more than an X-ray image.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Traffic {
-    /// Containers a minute, on average.
+    /// Mean arrival rate in containers per minute.
     pub per_minute: f64,
-    /// For how long.
+    /// Simulated duration in days.
     pub days: f64,
 }
 
 impl Traffic {
-    /// The arrivals of one run.
+    /// Generates the arrivals for one run.
     pub fn arrivals(&self, seed: u64) -> Vec<Arrival> {
         let mut noise = Noise::new(seed, 1);
         let exponential = |noise: &mut Noise, mean: f64| -mean * libm::log(1.0 - noise.unit());
@@ -84,7 +84,7 @@ impl Traffic {
             let factor = if busy { BURST.0 } else { BURST.1 };
             let next = now + exponential(&mut noise, 60_000.0 / (self.per_minute * factor));
             if next > changes {
-                // What has not come before the change comes as after it: gaps have no memory.
+                // Exponential gaps are memoryless, so resample from the time of the rate change.
                 now = changes;
                 changes += exponential(&mut noise, BURST_MINUTES * 60_000.0);
                 busy = !busy;
@@ -112,35 +112,35 @@ impl Traffic {
     }
 }
 
-/// Log-normal, 1 on average.
+/// Samples a log-normal pass duration factor with mean 1.
 fn effort(noise: &mut Noise) -> f64 {
     libm::exp(EFFORT_SPREAD * noise.normal() - EFFORT_SPREAD * EFFORT_SPREAD / 2.0)
 }
 
-/// Why recorded arrivals cannot be used.
+/// An error reading recorded arrivals.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ArrivalsError {
-    /// It is no such table.
+    /// The table is malformed or lacks a required column.
     #[error(transparent)]
     Table(#[from] TableError),
-    /// There is nothing in it, or too much.
+    /// The table is empty or has too many rows.
     #[error("there are {0} arrivals; 1 to {ARRIVALS_MAX} are needed")]
     Count(&'static str),
-    /// A cell is wrong.
+    /// A cell has an invalid value.
     #[error("line {}, column {}: {:?} {why}", .place.line, .place.column, .place.value)]
     Cell {
-        /// Which.
+        /// The cell's location and text.
         place: Place,
-        /// What is wrong with it.
+        /// The reason the value is invalid.
         why: String,
     },
 }
 
-/// Reads recorded arrivals: a table with the columns `ready_s` and `due_s` (seconds from any start; the second may be empty),
-/// `needs` (what has to measure it, with spaces between) and `priority`.
+/// Reads recorded arrivals from a table with the columns `ready_s`, `due_s`, `needs` and `priority`. Times are in
+/// seconds from any origin, and `due_s` may be empty. `needs` is a space-separated list of modalities.
 ///
 /// # Errors
-/// Names line and column of what cannot be read.
+/// Fails if the table is malformed, empty or too large, or if a cell is invalid. Cell errors give the line and column.
 pub fn read(bytes: &[u8]) -> Result<Vec<Arrival>, ArrivalsError> {
     let mut table = Table::read(bytes, &COLUMNS)?;
     let places = COLUMNS.map(|name| table.column(name).unwrap_or(0));

@@ -1,8 +1,8 @@
-//! How long containers wait for lanes, by our planner and by the simple ways to send them.
+//! Simulates lane queues to compare waiting times under the cluster's planner and baseline dispatch strategies.
 //!
-//! Arrivals, recorded or generated, meet lanes that differ in what they can measure and that fail now and then. Each way of sending
-//! them gets the same arrivals, the same passes and the same failures. Lanes call the next container up while one is scanned, as
-//! ours do.
+//! Recorded or generated arrivals are dispatched to lanes that support different modalities and fail at random. Every
+//! strategy gets the same arrivals, pass durations and failures. As in production, a lane calls up the next container
+//! during the current scan.
 
 mod arrivals;
 mod port;
@@ -13,46 +13,47 @@ use serde::Serialize;
 pub use arrivals::{Arrival, ArrivalsError, LaneModel, Traffic, read};
 pub use sending::Sending;
 
-/// What became of the containers, sent in one way.
+/// Results for one dispatch strategy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SendingReport {
-    /// How they were sent.
+    /// Name of the dispatch strategy.
     pub sending: &'static str,
-    /// From when a container could be called up until its pass began, minutes.
+    /// Time from when a container is ready until its pass starts, in minutes.
     pub wait_minutes: Waits,
-    /// Containers with a time to leave that were not through by then, of those that have one; none if none has.
+    /// Share of containers with a deadline that missed it. `None` if no container has a deadline.
     pub late: Option<f64>,
-    /// Minutes a day in which a lane stood idle while somebody waited whom it could have scanned, all lanes together.
+    /// Minutes per day that lanes were idle while a compatible container was waiting, summed over all lanes.
     pub idle_minutes_a_day: f64,
-    /// Containers that were sent to another lane than the first, or once more to the same one, for each one that came.
+    /// Mean number of repeat call-ups per container, to the same lane or another.
     pub moves: f64,
 }
 
-/// How long containers waited, minutes.
+/// Waiting time statistics, in minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Waits {
-    /// On average.
+    /// The mean.
     pub mean: f64,
-    /// 95 of 100 waited at most so long.
+    /// The 95th percentile.
     pub p95: f64,
-    /// 99 of 100 did.
+    /// The 99th percentile.
     pub p99: f64,
 }
 
-/// What came of it with each way of sending.
+/// Simulation results for all dispatch strategies.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ScheduleReport {
-    /// Containers that came, in each run.
+    /// Number of arrivals in the largest run.
     pub containers: u64,
-    /// Runs with other failures and passes; figures are those of all together.
+    /// Number of runs, each with its own seed. Statistics are pooled over all runs.
     pub runs: u64,
-    /// Lanes.
+    /// Number of lanes.
     pub lanes: u64,
-    /// Ours first.
+    /// Results per strategy, starting with the cluster's planner.
     pub by_sending: Vec<SendingReport>,
 }
 
-/// Sends the arrivals of each run in every way. Runs differ in their seeds, and in their arrivals if those are generated.
+/// Simulates every `(seed, arrivals)` run under every dispatch strategy. Runs differ in their seeds, and in their
+/// arrivals if those are generated.
 pub fn schedule(runs: &[(u64, Vec<Arrival>)], lanes: &[LaneModel]) -> ScheduleReport {
     let by_sending = Sending::ALL.map(|sending| {
         let mut course = port::Course::default();
@@ -98,9 +99,9 @@ mod tests {
             );
             assert!(planner.late < other.late, "{report:#?}");
         }
-        // Some 3 minutes of a pass, and half a minute to drive up, at four fifths of what the lanes can take.
+        // Plausible for passes of about 3 minutes and a 30 s drive at 80 % utilisation.
         assert!((0.3..8.0).contains(&planner.wait_minutes.mean), "{report:#?}");
-        assert_eq!(report, generated(1.2), "the same again");
+        assert_eq!(report, generated(1.2), "must be deterministic");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A port as far as waiting goes: containers, lanes that scan and fail, and a clock that jumps from one event to the next.
+//! A discrete-event simulation of containers queueing for lanes that can fail.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, VecDeque};
@@ -8,22 +8,21 @@ use super::sending::Sending;
 use super::{SendingReport, Waits};
 use crate::noise::Noise;
 
-/// From the call-up until the truck stands before the lane.
+/// Time from call-up until the truck reaches the lane.
 const DRIVE_MS: u64 = 30_000;
-/// A lane works for so long on average until it fails, and is repaired after so long, milliseconds.
 const FAILS_AFTER_MS: f64 = 8.0 * 3_600_000.0;
 const REPAIR_MS: f64 = 20.0 * 60_000.0;
 const MINUTE_MS: f64 = 60_000.0;
 const DAY_MS: f64 = 86_400_000.0;
-/// What waits so long after the last arrival is given up.
+/// The simulation ends this long after the last arrival, even if containers are still waiting.
 const CLOSING_MS: u64 = 2 * 86_400_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
     Comes(usize),
-    /// The truck that was called up stands there.
+    /// The called-up truck has reached the given lane.
     Stands(usize),
-    /// The pass with this number ends.
+    /// Holds the lane index and pass number.
     Ends(usize, u64),
     Fails(usize),
     Repaired(usize),
@@ -32,15 +31,15 @@ enum Event {
 #[derive(Debug, Clone, Default)]
 struct Lane {
     down: bool,
-    /// Called up, and when it stands there.
+    /// The called-up container and the time it reaches the lane.
     next: Option<(usize, u64)>,
-    /// In a pass: which, since when.
+    /// The container being scanned and the start time of its pass.
     current: Option<(usize, u64)>,
     pass: u64,
     queue: VecDeque<usize>,
 }
 
-/// What happened.
+/// Statistics accumulated over one or more runs.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Course {
     waits_ms: Vec<u64>,
@@ -83,22 +82,22 @@ impl Course {
     }
 }
 
-/// The port at one moment.
+/// The simulation state.
 pub(super) struct Port<'a> {
     now: u64,
     arrivals: &'a [Arrival],
     models: &'a [LaneModel],
     lanes: Vec<Lane>,
-    /// In the order in which they came.
+    /// Unassigned containers in arrival order.
     waiting: BTreeSet<usize>,
     events: BinaryHeap<Reverse<(u64, Event)>>,
     noise: Noise,
     course: Course,
-    /// When each pass began for the first time.
+    /// Start time of each container's first pass.
     began: Vec<Option<u64>>,
 }
 
-/// Sends all arrivals in one way.
+/// Simulates all arrivals under one dispatch strategy.
 pub(super) fn run(sending: Sending, arrivals: &[Arrival], models: &[LaneModel], seed: u64) -> Course {
     let last = arrivals.last().map_or(0, |arrival| arrival.ready_ms) + CLOSING_MS;
     let mut port = Port {
@@ -112,7 +111,7 @@ pub(super) fn run(sending: Sending, arrivals: &[Arrival], models: &[LaneModel], 
         course: Course::default(),
         began: vec![None; arrivals.len()],
     };
-    // Failures are the same for every way of sending.
+    // Schedule failures up front, so that they are identical for every strategy.
     for lane in 0..models.len() {
         let mut failures = Noise::new(seed, 100 + lane as u64);
         let mut exponential = |mean: f64| (-mean * libm::log(1.0 - failures.unit())) as u64 + 1;
@@ -161,7 +160,7 @@ impl<'a> Port<'a> {
         self.now = to;
     }
 
-    /// True if a container is through.
+    /// Applies an event. Returns `true` if it completed a container's scan.
     fn happens(&mut self, event: Event) -> bool {
         match event {
             Event::Comes(container) => self.wait(container),
@@ -178,7 +177,7 @@ impl<'a> Port<'a> {
             Event::Fails(lane) => {
                 let failed = Lane {
                     down: true,
-                    // What was under way ends for nobody.
+                    // Invalidates the pending `PassEnded` event of any pass in progress.
                     pass: self.lanes[lane].pass + 1,
                     ..Lane::default()
                 };
@@ -219,7 +218,7 @@ impl<'a> Port<'a> {
         }
     }
 
-    /// Whoever is not through by now never was.
+    /// Records all remaining containers as never completed, and returns the statistics.
     fn close(mut self) -> Course {
         let lanes = std::mem::take(&mut self.lanes);
         let on_lanes = lanes.into_iter().flat_map(|lane| {
@@ -237,7 +236,7 @@ impl<'a> Port<'a> {
         self.course
     }
 
-    // What ways of sending see and do.
+    // Interface for dispatch strategies.
 
     pub(super) fn now_ms(&self) -> u64 {
         self.now
@@ -260,7 +259,7 @@ impl<'a> Port<'a> {
         self.arrivals[container].needs.iter().all(|need| can.contains(need))
     }
 
-    /// Lanes that work, with when they are expected to be free and whether nobody is called up to them.
+    /// Yields each working lane's index, model and expected free time, and whether its call-up slot is empty.
     pub(super) fn lanes_up(&self) -> impl Iterator<Item = (usize, &'a LaneModel, u64, bool)> + '_ {
         let up = self
             .lanes
@@ -291,7 +290,7 @@ impl<'a> Port<'a> {
             .collect()
     }
 
-    /// Containers that a lane has or that wait for it.
+    /// Returns the number of containers queued, called up or being scanned at `lane`.
     pub(super) fn before(&self, lane: usize) -> usize {
         let Lane {
             next, current, queue, ..

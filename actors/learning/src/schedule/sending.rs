@@ -1,28 +1,29 @@
-//! Ways to send containers to lanes.
+//! Strategies for dispatching containers to lanes.
 
 use portcullis_domain::id::{CommandNo, Epoch, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::schedule::{Candidate, PlanRules, Waiting, plan};
 
 use super::port::Port;
 
-/// How containers are sent.
+/// A rule for assigning waiting containers to lanes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sending {
-    /// The planner of the cluster: by due time, to where they are expected to be through first, committed late.
+    /// The cluster's planner. Assigns containers in deadline order to the lane with the earliest expected completion,
+    /// and commits as late as possible.
     Planner,
-    /// A lane that has room takes whoever came first of those that it can measure.
+    /// A lane with a free slot takes the earliest compatible arrival.
     FirstCome,
-    /// To the lane with the fewest before it, as soon as they come.
+    /// Each container joins the shortest compatible queue on arrival.
     ShortestQueue,
-    /// The same among two lanes by lot.
+    /// Like `ShortestQueue`, but compares only two randomly chosen lanes.
     TwoChoices,
 }
 
 impl Sending {
-    /// Ours first.
+    /// All strategies, starting with the cluster's planner.
     pub(super) const ALL: [Self; 4] = [Self::Planner, Self::FirstCome, Self::ShortestQueue, Self::TwoChoices];
 
-    /// In reports.
+    /// Returns the name used in reports.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Planner => "planner",
@@ -32,7 +33,8 @@ impl Sending {
         }
     }
 
-    /// Sends whom it can. Lanes with a queue of their own take the next one from there.
+    /// Assigns as many waiting containers as possible. With per-lane queues, each free lane then calls up the head of
+    /// its queue.
     pub(super) fn send(self, port: &mut Port<'_>) {
         match self {
             Self::Planner => by_plan(port),

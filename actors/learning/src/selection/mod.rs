@@ -19,31 +19,31 @@ pub use self::report::{BudgetReport, BudgetUse, Coverage, Day, Period, Run, Scen
 use crate::parallel;
 use crate::risk::{Record, TrainError};
 
-/// The settings of a replay. Days are those that have declarations.
+/// Replay settings. Day counts include only days that have declarations.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// The scan budgets, in millionths.
+    /// The scan budgets, in parts per million.
     pub budgets_ppm: Vec<u32>,
-    /// The first days, of which every outcome is known. They are not evaluated.
+    /// Length of the initial training period. All its outcomes are known, and it is not evaluated.
     pub initial_days: usize,
-    /// The model is retrained after so many days.
+    /// Retraining interval in days.
     pub retrain_days: usize,
     /// Retraining weights each outcome by the inverse of its selection probability.
     pub weighted: bool,
-    /// Thousandths of the weight of a trader's history that count.
+    /// Scale factor for the evidence from a trader's history, in permille.
     pub history_permille: u32,
-    /// The pattern that starts halfway in the second scenario.
+    /// The fraud pattern injected halfway through the second scenario.
     pub pattern: Pattern,
-    /// How many further replays measure the coverage of the intervals.
+    /// Number of extra replays used to measure confidence interval coverage.
     pub repeats: u32,
-    /// Decides the draws, the training and the injected pattern.
+    /// Seeds random sampling, training and pattern injection.
     pub seed: u64,
 }
 
-/// Why declarations cannot be replayed.
+/// An error replaying declarations.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SelectionError {
-    /// Nothing is left to evaluate.
+    /// Too few days remain after the initial period.
     #[error(
         "the declarations cover {days} days, and the initial period takes {initial}; at least 2 more are needed: shorten it, \
          or add later declarations"
@@ -51,10 +51,10 @@ pub enum SelectionError {
     TooShort {
         /// Days with declarations.
         days: usize,
-        /// Days of the initial period.
+        /// Length of the initial period in days.
         initial: usize,
     },
-    /// The initial period is too small for a model.
+    /// Training on the initial period failed, usually for lack of data.
     #[error("training on the initial period: {0}")]
     Training(#[from] TrainError),
     /// A setting is out of range.
@@ -64,10 +64,10 @@ pub enum SelectionError {
 
 /// Compares selection strategies on `records`, which may be in any order. The same input gives the same report.
 ///
-/// Models see only the fields of a manifest, as in a cluster; the importer enters through its history.
+/// As in a cluster, models use only manifest fields. The importer affects the score through its history.
 ///
 /// # Errors
-/// When a setting is out of range, or either period is too small.
+/// Fails if a setting is out of range or either period is too small.
 pub fn evaluate(
     records: &[Record],
     settings: &Settings,
@@ -148,7 +148,7 @@ impl Settings {
     }
 }
 
-/// The declarations of each day.
+/// Splits date-sorted records into one slice per day.
 fn days(records: &[Record]) -> impl Iterator<Item = &[Record]> {
     records.chunk_by(|a, b| a.date == b.date)
 }

@@ -5,26 +5,27 @@ use std::collections::BTreeMap;
 use crate::noise::Noise;
 use crate::risk::Record;
 
-/// The stream of random numbers that picks the declarations.
+/// Selects the declarations to modify.
 const INJECTIONS: u64 = 2;
-/// The ring's share of all declarations, and the least share of the chapter.
+/// Share of declarations made by the fraud ring, and the minimum share for an HS chapter to count as common.
 const SHARE: f64 = 0.02;
-/// The ring's front companies.
+/// Number of front companies in the fraud ring.
 const IMPORTERS: usize = 5;
 
-/// A kind of new fraud.
+/// A synthetic fraud pattern.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Pattern {
     /// A few new importers declare one rare commodity, with one route, in 2 % of all declarations.
     Ring,
-    /// All declarations of the common HS chapter with the least fraud become fraud, whoever imports them.
+    /// All declarations in one HS chapter become fraudulent, regardless of importer. Uses the common chapter with the
+    /// lowest fraud rate.
     Chapter,
 }
 
-/// The evaluation period with a pattern.
+/// The evaluation records after injecting a pattern.
 pub(super) struct Injection {
     pub(super) records: Vec<Record>,
-    /// The positions of the pattern's declarations, ascending.
+    /// Indices of the modified records, in ascending order.
     pub(super) injected: Vec<usize>,
     pub(super) description: String,
 }
@@ -63,7 +64,7 @@ impl Pattern {
     }
 }
 
-/// An honest declaration of one of the rarest goods; `unit` in [0, 1) says which.
+/// Picks a compliant declaration with one of the rarest HS codes, using the random number `uniform` in [0, 1).
 fn rare_goods(initial: &[Record], unit: f64) -> Option<&Record> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for record in initial {
@@ -80,7 +81,7 @@ fn chapter(record: &Record) -> &str {
     record.item.hs6.get(..2).unwrap_or_default()
 }
 
-/// The chapter with the lowest fraud rate, among the common ones if there are any.
+/// Returns the HS chapter with the lowest fraud rate, preferring common chapters.
 fn cleanest_chapter(initial: &[Record]) -> &str {
     let mut chapters: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for record in initial {

@@ -1,4 +1,5 @@
-//! One strategy over the evaluation period. Outcomes are revealed at the end of each day, for the selected declarations only.
+//! Replays one selection strategy over the evaluation period. Outcomes are revealed at the end of each day, and only
+//! for selected declarations.
 
 use std::collections::BTreeMap;
 
@@ -9,19 +10,19 @@ use super::{Settings, days};
 use crate::noise::Noise;
 use crate::risk::{Record, TrainError, TrainOptions, train_weighted};
 
-/// The stream of random numbers that stands in for the VRF.
+/// Simulates the ledger's verifiable random function (VRF).
 const DRAWS: u64 = 1;
 
 /// How declarations are selected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strategy {
-    /// The whole budget is drawn at random.
+    /// Spends the whole budget on a random sample.
     Random,
-    /// The whole budget goes to the highest risks by the initial model.
+    /// Spends the whole budget on the declarations that the initial model ranks highest.
     Fixed,
-    /// The policy's random share, trader history and periodic retraining.
+    /// Uses the policy's random share, trader history and periodic retraining.
     Adaptive,
-    /// The same with the initial model throughout, which is fast enough to repeat with many seeds.
+    /// Like `Adaptive`, but keeps the initial model. Fast enough to repeat with many seeds.
     NoRetraining,
 }
 
@@ -41,7 +42,6 @@ impl Strategy {
     }
 }
 
-/// The outcomes that have been revealed.
 #[derive(Debug, Clone, Default)]
 struct Known {
     records: Vec<Record>,
@@ -65,7 +65,7 @@ impl Known {
     }
 
     fn train(&self, settings: &Settings) -> Result<RiskModel, TrainError> {
-        // Fewer and larger steps than by default, because a replay trains dozens of models.
+        // Use fewer trees and a higher learning rate than the defaults, because a replay trains dozens of models.
         let options = TrainOptions {
             seed: settings.seed,
             trees: 120,
@@ -79,7 +79,7 @@ impl Known {
     }
 }
 
-/// What every strategy knows after the initial period.
+/// The outcomes and model from the initial period, shared by all strategies.
 pub(super) struct Start<'a> {
     settings: &'a Settings,
     known: Known,
@@ -94,14 +94,14 @@ impl<'a> Start<'a> {
         Ok(Self { settings, known, model })
     }
 
-    /// The fraud rate of the initial period.
+    /// Returns the fraud rate of the initial period.
     pub(super) fn find_rate_ppm(&self) -> u32 {
         let frauds = self.known.records.iter().filter(|record| record.fraud).count();
         (frauds as f64 / self.known.records.len() as f64 * f64::from(CERTAIN_PPM)) as u32
     }
 }
 
-/// The declarations of the evaluation period, with their risks by the initial model.
+/// The declarations of the evaluation period, scored by the initial model.
 pub(super) struct Traffic<'a> {
     records: &'a [Record],
     risks: Vec<i32>,
@@ -114,19 +114,19 @@ impl<'a> Traffic<'a> {
     }
 }
 
-/// Milli-decibans above the base rate.
+/// Returns the record's risk in milli-decibans above the base rate.
 fn risk_by(model: &RiskModel, record: &Record) -> i32 {
     let score = model.score(&record.item.as_in_manifest());
     score.total.saturating_sub(model.parts().prior)
 }
 
-/// The log entry of a selected declaration.
+/// A declaration selected for a scan.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Pick {
-    /// Its position in the evaluation period.
+    /// Index into the evaluation records.
     pub(super) at: usize,
     pub(super) random: bool,
-    /// The probability of its selection before the draw.
+    /// The overall probability of being selected, at random or by risk.
     pub(super) probability: f64,
 }
 
@@ -136,11 +136,11 @@ pub(super) struct Replay {
     /// In time order.
     pub(super) picks: Vec<Pick>,
     pub(super) retrained: u32,
-    /// Retrainings without enough outcomes of each kind, after which the previous model stayed.
+    /// Number of retraining attempts that had too few outcomes of either class and kept the previous model.
     pub(super) not_retrained: u32,
 }
 
-/// Selects as the ledger does for a container without mandatory controls.
+/// Applies the ledger's selection logic to each declaration, assuming no mandatory controls.
 pub(super) fn replay(
     start: &Start<'_>,
     traffic: &Traffic<'_>,
@@ -195,7 +195,7 @@ mod tests {
     use super::super::Pattern;
     use super::*;
 
-    /// 100 declarations a day. Goods 0 to 3 of 40 are mostly fraud.
+    /// Generates 100 declarations per day across 40 commodities. Commodities 0 to 3 are mostly fraudulent.
     fn declarations() -> Vec<Record> {
         let mut noise = Noise::new(3, 0);
         let record = |row: usize| {

@@ -1,4 +1,4 @@
-//! The figures of replays: finds, budget use and estimated fraud rates. Shares are fractions of 1.
+//! Replay metrics: finds, budget use and estimated fraud rates. Shares range from 0 to 1.
 
 use serde::Serialize;
 
@@ -7,7 +7,7 @@ use super::replay::{Pick, Replay};
 use crate::estimate::{Estimate, Share};
 use crate::risk::Record;
 
-/// Besides calendar days, the budget is checked over so many consecutive declarations: a day of a larger port.
+/// Budget use is reported per calendar day and per window of this many declarations, the daily volume of a larger port.
 const VOLUMES: [usize; 2] = [1_000, 5_000];
 
 /// The result of [`evaluate`](super::evaluate).
@@ -21,22 +21,22 @@ pub struct SelectionReport {
     pub evaluated: Period,
     /// The synthetic pattern of the second scenario.
     pub injected_pattern: String,
-    /// How many declarations belong to it.
+    /// Number of declarations in the injected pattern.
     pub injected: usize,
-    /// The figures for each budget.
+    /// Results for each budget.
     pub budgets: Vec<BudgetReport>,
 }
 
-/// Consecutive declarations.
+/// Summary of the declarations in a date range.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Period {
     /// The first day.
     pub from: String,
     /// The last day.
     pub to: String,
-    /// How many there are.
+    /// Number of declarations.
     pub declarations: usize,
-    /// Their true fraud rate.
+    /// The true fraud rate.
     pub fraud_rate: f64,
 }
 
@@ -52,42 +52,42 @@ impl Period {
     }
 }
 
-/// The figures for one budget.
+/// Results for one scan budget.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct BudgetReport {
-    /// The budget.
+    /// The scan budget as a share of declarations.
     pub budget: f64,
-    /// The declarations as they are.
+    /// Results on the unmodified declarations.
     pub recorded: Scenario,
-    /// The declarations with the injected pattern.
+    /// Results with the injected pattern.
     pub new_pattern: Scenario,
-    /// The scans of the adaptive strategy on the declarations as they are.
+    /// Budget use of the adaptive strategy on the unmodified declarations.
     pub budget_use: BudgetUse,
-    /// How often the intervals cover the true rate.
+    /// How often the confidence intervals contain the true rate.
     pub coverage: Coverage,
 }
 
-/// The three strategies on the same declarations.
+/// Results of the three strategies on the same declarations.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Scenario {
     /// Random selection.
     pub random: Run,
-    /// The highest risks by the initial model.
+    /// Selection by the initial model's risk score alone.
     pub fixed: Run,
-    /// A random share, retraining and trader history.
+    /// Selection with a random share, retraining and trader history.
     pub adaptive: Run,
     /// The true fraud rate.
     pub fraud_rate: f64,
-    /// Its inverse-probability estimate (Hájek) from the adaptive strategy's selections.
+    /// Inverse-probability (Hájek) estimate of the fraud rate from the adaptive strategy's selections.
     pub weighted_estimate: Estimate,
-    /// Its estimate from that strategy's random sample alone, with an exact interval.
+    /// Fraud rate in the adaptive strategy's random sample, with an exact confidence interval.
     pub sample_estimate: Estimate,
-    /// The size of that sample.
+    /// Size of the random sample.
     pub sample: usize,
 }
 
 impl Scenario {
-    /// `replays` are those of the random, the fixed and the adaptive strategy.
+    /// `replays` must hold the random, fixed and adaptive replays, in that order.
     pub(super) fn of(records: &[Record], injected: &[usize], replays: &[Replay]) -> Self {
         let [random, fixed, adaptive] = [0, 1, 2].map(|at| Run::of(records, injected, &replays[at]));
         let picks = &replays[2].picks;
@@ -103,28 +103,28 @@ impl Scenario {
     }
 }
 
-/// What one strategy found.
+/// Results of one strategy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Run {
-    /// Selected declarations.
+    /// Number of selected declarations.
     pub scanned: usize,
-    /// Their share of all.
+    /// Share of all declarations that were selected.
     pub scanned_share: f64,
-    /// The frauds among them.
+    /// Number of frauds found.
     pub finds: usize,
-    /// The critical ones among those.
+    /// Number of critical frauds found.
     pub critical_finds: usize,
     /// Finds per scan.
     pub hit_rate: Estimate,
     /// Finds of the injected pattern.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pattern_finds: Option<usize>,
-    /// The share that was found of the later half of the injected pattern.
+    /// Recall on the second half of the injected declarations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late_pattern_recall: Option<Estimate>,
-    /// Models that were trained after the initial one.
+    /// Number of times the model was retrained.
     pub retrained: u32,
-    /// Retrainings that had too few outcomes, so that the previous model stayed.
+    /// Number of retraining attempts that had too few outcomes and kept the previous model.
     pub not_retrained: u32,
 }
 
@@ -154,12 +154,12 @@ impl Run {
     }
 }
 
-/// Scans against the budget over time.
+/// The scanned share over time, compared with the budget.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct BudgetUse {
-    /// Over calendar days, and over fixed numbers of declarations.
+    /// Variation across calendar days and across fixed-size windows of declarations.
     pub spreads: Vec<Spread>,
-    /// Each calendar day.
+    /// Counts per calendar day.
     pub days: Vec<Day>,
 }
 
@@ -168,24 +168,24 @@ pub struct BudgetUse {
 pub struct Day {
     /// The day.
     pub date: String,
-    /// Its declarations.
+    /// Number of declarations.
     pub declarations: usize,
-    /// Those that were selected.
+    /// Number of selected declarations.
     pub scanned: usize,
 }
 
 /// How the scanned share varies between periods.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Spread {
-    /// The declarations of each period; none for calendar days.
+    /// Declarations per period, or `None` if the periods are calendar days.
     pub declarations: Option<usize>,
     /// The number of periods.
     pub periods: usize,
-    /// Those whose scanned share is within a tenth of the budget.
+    /// Number of periods whose scanned share is between 90 % and 110 % of the budget.
     pub within_a_tenth: usize,
     /// The lowest scanned share.
     pub lowest: f64,
-    /// The highest.
+    /// The highest scanned share.
     pub highest: f64,
 }
 
@@ -215,7 +215,7 @@ impl BudgetUse {
 
 impl Spread {
     fn of(declarations: Option<usize>, shares: &[f64], budget: f64) -> Self {
-        // A share that is off by exactly a tenth counts, however it was rounded.
+        // The epsilon keeps a deviation of exactly 10 % in range despite rounding.
         let is_within = |share: &&f64| (**share / budget - 1.0).abs() <= 0.1 + 1e-9;
         Self {
             declarations,
@@ -227,14 +227,15 @@ impl Spread {
     }
 }
 
-/// The estimates of replays with other seeds, with a random share and trader history but without retraining.
+/// Confidence interval coverage over replays with different seeds. These replays use a random share and trader history,
+/// but no retraining.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Coverage {
     /// The number of replays.
     pub repeats: usize,
-    /// Those in which the interval of the inverse-probability estimate covers the true rate.
+    /// Number of replays whose inverse-probability interval contains the true rate.
     pub weighted: usize,
-    /// Those in which the exact interval from the random sample does.
+    /// Number of replays whose exact random-sample interval contains the true rate.
     pub sample: usize,
     /// The mean of the inverse-probability estimates.
     pub weighted_mean: Option<f64>,

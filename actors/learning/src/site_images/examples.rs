@@ -1,4 +1,4 @@
-//! What training keeps of one scan: the features of its candidates, without the image.
+//! Extracts the features of a scan's candidate regions, so that training does not need to retain the image.
 
 use portcullis_detectors::radiography::{
     Bounds, Candidate, Look, RadiographyInterpreter, Signature, StructurePicture, declared_heading,
@@ -10,49 +10,51 @@ use super::SiteError;
 use crate::noise::Noise;
 use crate::projection::{self, Canvas, Imprint, Shape};
 
-/// Copies with projected objects: of all scans together, and the fewest and the most of one.
+/// Number of scan copies to project objects into: `(target total, minimum per scan, maximum per scan)`.
 const COPIES: (usize, usize, usize) = (900, 2, 24);
-/// A copy gets one object for so many metres of cargo space.
+/// Metres of cargo space per projected object.
 const SPACING_M: f64 = 3.0;
-/// One copy in so many is first made thicker, by a factor up to the second number, and then gives negatives too.
+/// `(interval, maximum factor)`: every `interval` copies, the cargo is artificially thickened. The thickened image also
+/// supplies negatives.
 const THICKENED: (usize, f64) = (6, 1.35);
-/// Share of the objects that lie among the goods; the others lie anywhere.
+/// Share of objects placed inside the cargo. The rest are placed anywhere.
 const IN_LOAD: f64 = 0.85;
-/// A candidate shows an object if the object fills this share of it, and looks this much thicker there, g/cm².
+/// A candidate region is a positive if the object covers at least `COVERAGE_MIN` of its area and adds at least
+/// `CONTRAST_MIN` to its mean apparent thickness, in g/cm².
 const FILLED: f32 = 0.45;
 const VISIBLE: f32 = 2.5;
-/// The most candidates that are kept of one object.
 const KEPT: usize = 12;
-/// The stream of random numbers; test objects use the number of their shape.
+/// Distinct from the streams for test objects, which use their shape number.
 const STREAM: u64 = 1_000;
 
-/// What training needs of one scan.
+/// Training examples extracted from one scan.
 #[derive(Debug, Clone)]
 pub struct Examples {
     pub(super) shipment: u64,
     pub(super) look: Look,
-    /// The declared heading and the look of an honest load.
+    /// The declared HS heading and cargo signature, for a compliant scan.
     pub(super) goods: Option<(u16, Signature)>,
-    /// The reefer unit, floor and end walls of an honest container.
+    /// The reefer unit, floor and end walls of a compliant container.
     pub(super) structures: Vec<StructurePicture>,
-    /// The candidates of the honest scan, and then of its thickened copies.
+    /// Candidate regions of the compliant scan, followed by those of its thickened copies.
     pub(super) honest: Vec<Vec<Candidate>>,
-    /// For each projected object the candidates that show it, those that fit it best first; none if it is invisible.
+    /// Candidate regions for each projected object, best overlap first. Empty for an invisible object.
     pub(super) objects: Vec<Vec<Candidate>>,
-    /// The candidates that may show a real find, or what an analyst has marked.
+    /// Candidate regions that may contain a real find or that overlap an analyst's mark.
     pub(super) find: Vec<Candidate>,
-    /// It is a real find.
+    /// Whether an examination confirmed the find.
     pub(super) confirmed: bool,
 }
 
 impl Examples {
-    /// Of an honest side view, into which objects are projected.
+    /// Extracts examples from a compliant side view by projecting objects into it.
     ///
-    /// Scans with the same `shipment` are never split between training and calibration. The more `scans` there are in all, the
-    /// fewer objects each gets: its examples take about 600 KB among 30 scans, and 150 KB among 1,000. Give each scan its own `seed`.
+    /// Scans with the same `shipment` are never split between training and calibration. `scans` is the total number of
+    /// scans, and a larger total means fewer objects per scan. The result takes about 600 KB with 30 scans and 150 KB
+    /// with 1,000. Use a different `seed` for each scan.
     ///
     /// # Errors
-    /// When the scan shows no container.
+    /// Fails if no container is found in the scan.
     pub fn of(
         strips: &[ImageStrip],
         manifest: &Manifest,
@@ -80,11 +82,11 @@ impl Examples {
         Ok(examples)
     }
 
-    /// Of a scan in which an object was really found, within `bounds` if they are known. Without them, training takes the most
-    /// suspicious place of the scan for the object.
+    /// Extracts examples from a scan with a real find inside `bounds`. Without `bounds`, training assumes that the
+    /// object is in the most suspicious region.
     ///
     /// # Errors
-    /// When the scan shows no container.
+    /// Fails if no container is found in the scan.
     pub fn of_find(
         strips: &[ImageStrip],
         manifest: &Manifest,
@@ -94,7 +96,8 @@ impl Examples {
         Self::of_marks(strips, manifest, shipment, bounds.as_slice(), true)
     }
 
-    /// The same with any number of marks. Unless an examination has `confirmed` them, they train and do not calibrate.
+    /// Like `of_find`, with any number of marks. Marks not `confirmed` by an examination are used for training but not
+    /// for calibration.
     pub(crate) fn of_marks(
         strips: &[ImageStrip],
         manifest: &Manifest,
@@ -114,15 +117,16 @@ impl Examples {
         })
     }
 
-    /// Of an honest scan that counts only for the goods match, the structures and the range of the training images: a few KB.
+    /// Extracts only the goods signature, structures and imaging conditions from a compliant scan. The result takes a
+    /// few KB.
     ///
     /// # Errors
-    /// When the scan shows no container.
+    /// Fails if no container is found in the scan.
     pub fn of_goods(strips: &[ImageStrip], manifest: &Manifest, shipment: u64) -> Result<Self, SiteError> {
         Self::overview(&projection::read(strips), manifest, shipment)
     }
 
-    /// The conditions of the scan.
+    /// Returns the scan's imaging conditions.
     pub(crate) fn look(&self) -> &Look {
         &self.look
     }
@@ -142,7 +146,8 @@ impl Examples {
     }
 }
 
-/// Projects some objects into a copy of the scan. For each, the candidates that show it; none if it is invisible.
+/// Projects objects into a copy of the scan. Returns each object's candidate regions, which are empty if it is
+/// invisible.
 fn with_objects(
     canvas: &Canvas<'_>,
     mut strips: Vec<ImageStrip>,
@@ -166,7 +171,7 @@ fn with_objects(
     imprints.iter().map(|imprint| showing(imprint, &candidates)).collect()
 }
 
-/// The candidates that show an object, those that fit it best first.
+/// Returns the candidate regions in which the object is visible, by descending intersection over union.
 fn showing(imprint: &Imprint, candidates: &[Candidate]) -> Vec<Candidate> {
     let fit = |candidate: &Candidate| {
         let [left, top, right, bottom] = candidate.bounds;
@@ -190,7 +195,6 @@ fn area([left, top, right, bottom]: Bounds) -> f32 {
     right.saturating_sub(left) as f32 * bottom.saturating_sub(top) as f32
 }
 
-/// The area that two rectangles share.
 fn common(a: Bounds, b: Bounds) -> f32 {
     area([a[0].max(b[0]), a[1].max(b[1]), a[2].min(b[2]), a[3].min(b[3])])
 }

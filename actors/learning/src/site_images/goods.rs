@@ -1,4 +1,5 @@
-//! Trains the goods match: reference scans by HS heading, a metric, and a calibration from swapped headings.
+//! Trains the goods match, which compares a cargo image with reference scans of its declared HS heading. Fits the
+//! distance metric, and calibrates by scoring scans under wrong headings.
 
 use std::collections::BTreeMap;
 
@@ -6,21 +7,21 @@ use portcullis_detectors::radiography::{GoodsMatch, Line, REFERENCES_MAX, Signat
 
 use super::{Examples, likelihood_line};
 
-/// The most references of one heading.
 const OF_HEADING_MAX: usize = 200;
-/// The fewest and the most scans that calibrate, and the wrong headings that each is tried under.
+/// The `(minimum, maximum)` number of calibration scans. Each is also scored under up to `SWAPS_PER_SCAN` wrong
+/// headings.
 const TRIALS: (usize, usize) = (8, 1_500);
 const SWAPS: usize = 4;
-/// A component is taken to vary by this much within a heading, as if so many scans said so.
+/// Prior for a signature component's variation within a heading: `(standard deviation, weight in scans)`.
 const PRIOR: (f64, f64) = (14.0, 10.0);
-/// Natural-log likelihood ratio that one unit of the score is usually worth.
+/// Typical natural-log likelihood ratio per unit of score.
 const USUAL_SLOPE: f64 = 3.0;
-/// A mismatch is reported for at most this share of honest scans, and only from the second likelihood ratio on.
+/// Limits for reporting a mismatch: `(maximum false positive rate, minimum likelihood ratio)`.
 const MISMATCH: (f64, f64) = (0.05, 2.0);
 
-/// None if too few scans have a heading that enough shipments share.
+/// Returns `None` if too few scans belong to headings with enough shipments.
 pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
-    // One scan stands for its shipment.
+    // Use one scan per shipment.
     let mut headings: BTreeMap<u16, BTreeMap<u64, Signature>> = BTreeMap::new();
     for (shipment, (heading, signature)) in examples.iter().filter_map(|one| Some((one.shipment, one.goods?))) {
         let known = headings.entry(heading).or_default();
@@ -72,7 +73,7 @@ pub(super) fn train(examples: &[&Examples]) -> Option<GoodsMatch> {
     })
 }
 
-/// Standard deviation of a component within a heading, pooled over all headings, thousandths.
+/// Returns a component's pooled within-heading standard deviation, in thousandths.
 fn deviation(headings: &BTreeMap<u16, BTreeMap<u64, Signature>>, component: usize) -> i32 {
     let (mut squares, mut count) = (PRIOR.0 * PRIOR.0 * PRIOR.1, PRIOR.1);
     for known in headings.values() {

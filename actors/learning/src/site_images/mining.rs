@@ -1,4 +1,4 @@
-//! The candidates that the classifier learns from: hard negatives, and the windows that show each object best.
+//! Selects the classifier's training rows: hard negatives, and the top-scoring regions on each object.
 
 use portcullis_detectors::radiography::{Candidate, Classifier, FEATURES};
 
@@ -6,15 +6,15 @@ use super::{Examples, SiteError};
 use crate::boosting::{Boosted, Calibration, Growth, Matrix, Rows, fit};
 use crate::noise::Noise;
 
-/// Honest candidates that are drawn at random.
+/// Target number of compliant candidate regions sampled at random.
 const RANDOM: usize = 6_000;
-/// Hard negatives in all, and the most of one image.
+/// `(target total, maximum per image)`.
 const HARD: (usize, usize) = (30_000, 80);
-/// The most objects, and the candidates of each.
+/// `(maximum number of objects, candidate regions per object)`.
 const OBJECTS: (usize, usize) = (8_000, 4);
-/// With fewer visible objects nothing is learned.
+/// Minimum number of visible objects needed for training.
 const VISIBLE_MIN: usize = 20;
-/// A real find counts as so many projected objects, and an analyst's suspicion as one.
+/// Weight of a real find relative to a projected object. An unconfirmed analyst mark has weight 1.
 const FIND_WEIGHT: f64 = 4.0;
 
 /// A training example.
@@ -26,7 +26,7 @@ pub(super) struct Row<'a> {
     weight: f64,
 }
 
-/// Candidates that belong together: those of an honest image, or of one object.
+/// The candidate regions of one compliant image or one object.
 #[derive(Clone, Copy)]
 struct Bag<'a> {
     shipment: u64,
@@ -59,7 +59,7 @@ impl<'a> Bag<'a> {
     }
 }
 
-/// A bounded number of rows from all examples.
+/// Selects a bounded number of training rows from all examples.
 pub(super) fn rows<'a>(examples: &[&'a Examples], seed: u64) -> Result<Vec<Row<'a>>, SiteError> {
     let mut noise = Noise::new(seed, 0);
     let honest = Bag::all(examples, |one| &one.honest);

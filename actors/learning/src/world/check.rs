@@ -1,4 +1,4 @@
-//! From the file's words to a world, or the key that is wrong and why.
+//! Validates a parsed scenario file and converts it to a `World`.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::file::{Dependence, File};
 use super::{ByFamily, Sensor, World};
 use crate::binormal::Correlation;
 
-/// Key and reason.
+/// The offending key and the reason it is invalid.
 type Refused = (String, String);
 
 pub(super) fn world(file: File) -> Result<World, Refused> {
@@ -144,7 +144,7 @@ fn share(key: String, value: f64) -> Result<f64, Refused> {
 }
 
 fn d_prime(key: String, value: f64) -> Result<f64, Refused> {
-    // Beyond 10 standard deviations the normal model says nothing about any real sensor.
+    // Beyond 10 standard deviations, a Gaussian model does not describe any real sensor.
     if (0.0..=10.0).contains(&value) {
         Ok(value)
     } else {

@@ -1,4 +1,4 @@
-//! One container of a world: what is inside, what the sensors saw, and the evidence they make of it.
+//! A simulated container: its true contents, sensor observations and resulting evidence.
 
 use portcullis_domain::evidence::{Ability, Evidence, ReadingRange, Step, ThreatFamily, WEIGHT_LIMIT, Weights};
 use portcullis_domain::id::{DeviceId, Digest, Timestamp};
@@ -6,34 +6,34 @@ use portcullis_domain::id::{DeviceId, Digest, Timestamp};
 use super::{World, of};
 use crate::noise::Noise;
 
-/// What one sensor's look came to.
+/// The result of one sensor's measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Look {
-    /// It saw; its score, in standard deviations above the innocent mean of its last calibration.
+    /// A score, in standard deviations above the mean for compliant cargo at the sensor's last calibration.
     Seen(f64),
-    /// It could not see.
+    /// Shielding made the measurement inconclusive.
     Shielded,
-    /// There is no reading.
+    /// The sensor produced no reading.
     Failed,
 }
 
-/// A container with its truth.
+/// A simulated container with its ground truth.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Container {
-    /// What is hidden inside, if anything.
+    /// The concealed threat, if any.
     pub content: Option<ThreatFamily>,
-    /// When it was looked at, hours since the sensors were calibrated.
+    /// Scan time, in hours since the sensors were calibrated.
     pub hours: f64,
-    /// One look for each sensor of the world, in its order.
+    /// One observation per sensor, in the scenario's sensor order.
     pub looks: Vec<Look>,
 }
 
 const MILLIS_PER_HOUR: f64 = 3_600_000.0;
-/// Natural logarithm of a likelihood ratio to milli-decibans: 10,000 / ln 10.
+/// Converts a natural-log likelihood ratio to milli-decibans: 10,000 / ln 10.
 const MILLI_DECIBANS_PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
 
 impl World {
-    /// Draws what the sensors see of a container with this content.
+    /// Samples each sensor's observation of a container with the given content.
     pub(super) fn look_at(&self, content: Option<ThreatFamily>, hours: f64, noise: &mut Noise) -> Container {
         let independent: Vec<f64> = self.sensors.iter().map(|_| noise.normal()).collect();
         let looks = self
@@ -42,7 +42,7 @@ impl World {
             .zip(self.dependence.mix(&independent))
             .zip(&self.shields)
             .map(|((sensor, error), shields)| {
-                // Each is drawn in any case, so that changing one share moves no other draw.
+                // Always draw all three, so that changing one probability does not shift the random sequence.
                 let failed = noise.chance(sensor.failed_share);
                 let shielded = noise.chance(sensor.shielded_share);
                 let hides = noise.chance(*shields) && content.is_some();
@@ -61,14 +61,14 @@ impl World {
 }
 
 impl Container {
-    /// When it is judged, on the port's clock.
+    /// Returns the scan time as a timestamp on the port's clock.
     pub fn at(&self) -> Timestamp {
         Timestamp::ZERO.plus_millis((self.hours.max(0.0) * MILLIS_PER_HOUR) as u64)
     }
 
-    /// The evidence of this container: each sensor's own log-likelihood ratio for each family, d' x - d'^2 / 2, rounded
-    /// down to milli-decibans and cut at [`WEIGHT_LIMIT`]. A sensor that could not see weighs nothing, one without a
-    /// reading gives no evidence.
+    /// Returns each sensor's evidence. The weight per threat family is the log-likelihood ratio d' x - d'^2 / 2,
+    /// rounded down to milli-decibans and clamped to [`WEIGHT_LIMIT`]. A shielded sensor has zero weights, and a failed
+    /// sensor produces no evidence.
     pub fn evidence(&self, world: &World) -> Vec<Evidence> {
         world
             .sensors
@@ -91,7 +91,7 @@ impl Container {
                 Some(Evidence {
                     modality: sensor.modality,
                     readings: readings.filter(|_| sensor.modality != portcullis_domain::evidence::Modality::Manifest),
-                    // There is no reading behind a drawn score.
+                    // A simulated score has no raw reading to hash.
                     digest: Digest([0; 32]),
                     interpreter: "world/1".to_owned(),
                     score: None,

@@ -1,4 +1,4 @@
-//! The world file as serde sees it.
+//! The serde schema of a scenario file.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(super) struct Containers {
     pub(super) per_hour: f64,
 }
 
-/// A pace that a single lane keeps: a container a minute.
+/// The default arrival rate, which a single lane can sustain.
 fn once_a_minute() -> f64 {
     60.0
 }

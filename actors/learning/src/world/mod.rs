@@ -1,8 +1,9 @@
-//! A world: a port whose statistics are known, so that a policy's claims can be held against the truth.
+//! Scenarios (`World`): simulated ports with known statistics, for checking a policy's claimed error rates against
+//! ground truth.
 //!
-//! What is inside a container is drawn first; then each sensor's score is normal with deviation 1, moved by its d' for
-//! the family inside, and dependent on the other sensors' scores. The sensors turn their scores into evidence as each
-//! would alone: dependence is the policy's problem, as it is in reality.
+//! A container's content is sampled first. Sensor scores are then drawn from correlated normal distributions with
+//! standard deviation 1, each shifted by the sensor's d' for the threat inside. Each sensor converts its score to
+//! evidence in isolation, so the policy has to account for the correlation, as it does in production.
 
 mod check;
 mod container;
@@ -22,48 +23,47 @@ use crate::binormal::Correlation;
 pub use container::{Container, Look};
 pub use sampling::{Drawn, Stratified};
 
-/// The largest world file, bytes. Those that ship have 2 kB.
+/// Maximum size of a scenario file. The shipped scenarios are about 2 kB.
 const WORLD_BYTES_MAX: u64 = 1 << 20;
 
 /// One value for each family, in the order of [`ThreatFamily::ALL`].
 pub type ByFamily = [f64; 6];
 
-/// One source of knowledge.
+/// A simulated evidence source.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Sensor {
-    /// How it sees.
+    /// The sensor's modality.
     pub modality: Modality,
-    /// How far each family moves its score, in standard deviations.
+    /// Shift in the mean score for each threat family, in standard deviations.
     pub d_prime: ByFamily,
-    /// Lane time of one look, seconds.
+    /// Lane time per measurement, in seconds.
     pub seconds: f64,
-    /// Share of containers that it cannot see, whatever is inside.
+    /// Share of containers with an inconclusive measurement, regardless of content.
     pub shielded_share: f64,
-    /// Share of containers of which it has no reading.
+    /// Share of containers for which the sensor produces no reading.
     pub failed_share: f64,
-    /// How far its baseline, the mean of innocent containers, moves each hour, in standard deviations. All scores move
-    /// with it.
+    /// Hourly drift of the baseline (the mean compliant score), in standard deviations. Drift shifts all scores.
     pub drift_per_hour: f64,
 }
 
-/// A port whose statistics are known.
+/// A scenario: a simulated port with known statistics.
 #[derive(Debug, Clone, PartialEq)]
 pub struct World {
-    /// Its name.
+    /// The scenario name.
     pub name: String,
-    /// Share of all containers that hold each family; a container holds one at most.
+    /// Prevalence of each threat family. A container holds at most one.
     pub threat_share: ByFamily,
-    /// Containers an hour.
+    /// Arrival rate in containers per hour.
     pub per_hour: f64,
-    /// The sensors, in the order in which they look.
+    /// The sensors, in measurement order.
     pub sensors: Vec<Sensor>,
-    /// How their scores depend on each other, given what is inside.
+    /// Correlation between sensor scores, conditional on the content.
     pub dependence: Correlation,
-    /// Share of threats that shield themselves from each sensor.
+    /// Share of threats that are deliberately shielded from each sensor.
     pub shields: Vec<f64>,
 }
 
-/// Why a world was refused.
+/// An error loading a scenario file.
 #[derive(Debug, thiserror::Error)]
 pub enum WorldError {
     /// The file could not be read.
@@ -71,29 +71,29 @@ pub enum WorldError {
     Read {
         /// The file.
         file: String,
-        /// Why.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// It is larger than any world.
+    /// The file exceeds the size limit.
     #[error("{file}: the file exceeds the limit of {WORLD_BYTES_MAX} bytes for a scenario; check the path")]
     TooLarge {
         /// The file.
         file: String,
     },
-    /// It is no text.
+    /// The file cannot be decoded as text.
     #[error("{file}: {source}")]
     Text {
         /// The file.
         file: String,
-        /// Where and why.
+        /// The decoding error.
         source: NotText,
     },
-    /// It is no TOML, or has keys that are not known.
+    /// The file is not valid TOML or does not match the schema, for example because of an unknown key.
     #[error("{file}: {message}")]
     Shape {
         /// The file.
         file: String,
-        /// Line, key and what is wrong, from the parser.
+        /// The parser's error message, including the line and key.
         message: String,
     },
     /// A value is out of range.
@@ -103,13 +103,13 @@ pub enum WorldError {
         file: String,
         /// Path of the key, such as `sensor[2].d_prime.people`.
         key: String,
-        /// What is wrong and what would be right.
+        /// The violated constraint.
         why: String,
     },
 }
 
 impl World {
-    /// Reads and checks a world file.
+    /// Reads and validates a scenario file.
     pub fn load(path: &Path) -> Result<Self, WorldError> {
         let file = path.display().to_string();
         let mut bytes = Vec::new();
@@ -128,7 +128,7 @@ impl World {
         }
     }
 
-    /// Checks the text of a world file; `file` is what errors call it.
+    /// Parses and validates a scenario. `file` identifies the input in errors.
     pub fn parse(file: &str, text: &str) -> Result<Self, WorldError> {
         let shape: file::File = toml::from_str(text).map_err(|error| WorldError::Shape {
             file: file.to_owned(),
@@ -146,18 +146,17 @@ impl World {
         self.threat_share.iter().sum()
     }
 
-    /// The same world with sensors that are independent of each other: the one that a plain sum believes in.
+    /// Returns a copy with uncorrelated sensors, which is the assumption behind naively summing evidence.
     pub fn independent(&self) -> Self {
         let size = self.sensors.len();
         Self {
-            // The identity is positive definite; were it refused, the world as it is would be the answer nearest to it.
+            // The identity matrix is positive definite, so the fallback should be unreachable.
             dependence: Correlation::uniform(size, 0.0).unwrap_or_else(|_| self.dependence.clone()),
             ..self.clone()
         }
     }
 
-    /// The same world before anything changed, which a policy is learned in: nothing drifts, and nobody hides yet from what
-    /// the policy asks for.
+    /// Returns a copy without sensor drift or adversarial shielding. Policies are trained on this baseline.
     pub fn unchanged(&self) -> Self {
         let mut still = self.clone();
         still.shields.fill(0.0);
@@ -167,8 +166,8 @@ impl World {
         still
     }
 
-    /// After which sample of a pass each sensor has looked: one sample a look, in order; what takes no time (the
-    /// manifest) is known before the pass.
+    /// Returns the sample number at which each sensor's result becomes available. Sensors take one sample each, in
+    /// order. Sources that take no lane time, such as the manifest, get sample 0.
     pub fn samples(&self) -> Vec<SampleNo> {
         let mut next = 0;
         self.sensors
@@ -184,7 +183,7 @@ impl World {
             .collect()
     }
 
-    /// Lane time up to and including a sample, minutes.
+    /// Returns the lane time up to and including sample `through`, in minutes.
     pub fn minutes(&self, through: SampleNo) -> f64 {
         let seconds: f64 = self
             .sensors
@@ -196,13 +195,12 @@ impl World {
         seconds / 60.0
     }
 
-    /// The last sample of a whole pass.
+    /// Returns the last sample number of a complete pass.
     pub fn last_sample(&self) -> SampleNo {
         self.samples().into_iter().max().unwrap_or(SampleNo(0))
     }
 }
 
-/// Value of a family.
 pub(crate) fn of(values: &ByFamily, family: ThreatFamily) -> f64 {
     values.get(family.index()).copied().unwrap_or(0.0)
 }

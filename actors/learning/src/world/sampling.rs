@@ -1,24 +1,25 @@
-//! Drawing containers: as they come, or with the rare ones over-sampled and weighted back.
+//! Samples containers from a scenario, either at their natural frequencies or with threats oversampled and reweighted.
 
 use portcullis_domain::evidence::ThreatFamily;
 
 use super::{ByFamily, Container, World, of};
 use crate::noise::Noise;
 
-/// Streams of a seed from here on draw what comes in natural order; below it, stratified samples.
+/// First RNG stream used by `World::arrivals`. Stratified samples use the lower streams.
 const NATURAL: u64 = 1 << 40;
 
-/// A container with how many containers of the world it stands for, relative to the others of its sample.
+/// A sampled container with an importance weight that corrects for oversampling.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Drawn {
     /// The container.
     pub container: Container,
-    /// Its weight; the mean over a sample is 1.
+    /// The importance weight. Its mean over a sample is 1.
     pub weight: f64,
 }
 
-/// How a sample of a world is divided: half innocent, a quarter threats as they occur, a quarter threats evenly over the
-/// families, so that the rare ones can be judged too. Weights make up for it.
+/// A stratified sample of a scenario. Half the containers are compliant, a quarter are threats in proportion to their
+/// prevalence, and a quarter are threats split evenly across families so that rare families can be evaluated. Weights
+/// restore the true proportions.
 #[derive(Debug, Clone)]
 pub struct Stratified<'a> {
     world: &'a World,
@@ -30,7 +31,7 @@ pub struct Stratified<'a> {
 }
 
 impl<'a> Stratified<'a> {
-    /// A sample of so many containers, over the first `hours` hours after calibration.
+    /// Creates a sample of size `containers`, spread over the first `hours` hours after calibration.
     pub fn new(world: &'a World, containers: u64, hours: f64, seed: u64) -> Self {
         let all = world.threats();
         let present = world.threat_share.iter().filter(|share| **share > 0.0).count().max(1) as f64;
@@ -52,17 +53,17 @@ impl<'a> Stratified<'a> {
         }
     }
 
-    /// How many containers it has.
+    /// Returns the sample size.
     pub fn len(&self) -> u64 {
         self.containers
     }
 
-    /// Whether it has none.
+    /// Returns whether the sample is empty.
     pub fn is_empty(&self) -> bool {
         self.containers == 0
     }
 
-    /// The container at a position; the same for the same seed, in whatever order they are asked for.
+    /// Returns the container at `index`. The result is deterministic for a given seed, regardless of access order.
     pub fn get(&self, index: u64) -> Drawn {
         let (content, weight) = self.stratum(index);
         let mut noise = Noise::new(self.seed, index);
@@ -73,7 +74,7 @@ impl<'a> Stratified<'a> {
         }
     }
 
-    /// All of them, in order.
+    /// Iterates over the sample in index order.
     pub fn iter(&self) -> impl Iterator<Item = Drawn> + '_ {
         (0..self.containers).map(|index| self.get(index))
     }
@@ -96,7 +97,7 @@ impl<'a> Stratified<'a> {
 }
 
 impl World {
-    /// Containers as they come, one after the other at the world's pace, without end.
+    /// Returns an endless stream of containers at the scenario's arrival rate and threat prevalence.
     pub fn arrivals(&self, seed: u64) -> impl Iterator<Item = Container> + '_ {
         (0..).map(move |index: u64| {
             let mut noise = Noise::new(seed, NATURAL + index);

@@ -1,5 +1,5 @@
-//! The shipped image model and the rules on realistic simulated cargo, and on real scans with projected threats.
-//! The tests on real scans skip, and say so, when the files are absent.
+//! Tests the shipped image model and the image rules on realistic simulated cargo, and on real scans with projected
+//! threats. Tests on real scans report a skip if the files are absent.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub(crate) fn has(result: &Interpretation, code: FindingCode) -> bool {
     result.findings.iter().any(|finding| finding.code == code)
 }
 
-/// A number in a table of the shipped policy.
+/// Reads an integer from a TOML table in the shipped policy.
 fn policy_value(table: &str, key: &str) -> i64 {
     let policy = include_str!("../../../../cluster-config/policies/all-detectors.toml");
     let (_, rest) = policy.split_once(&format!("\n[{table}]\n")).unwrap();
@@ -53,7 +53,7 @@ fn policy_value(table: &str, key: &str) -> i64 {
     value.parse().unwrap()
 }
 
-/// Whether the image alone would send a container to review, at the thresholds of the shipped policy.
+/// Returns whether the image alone would send a container to review under the shipped policy's thresholds.
 pub(crate) fn is_held(result: &Interpretation) -> bool {
     let coefficient = policy_value("coefficients", "radiography");
     let suspected = |family: &ThreatFamily| {
@@ -85,7 +85,7 @@ pub(crate) fn marks(result: &Interpretation) -> Vec<PixelBox> {
     anomalies.map(|finding| mark(&finding.detail).unwrap()).collect()
 }
 
-/// Containers that all hide this family, or nothing.
+/// Generates visits that all conceal the `hidden` threat, or compliant visits for `None`.
 fn visits(count: u32, hidden: Option<ThreatFamily>) -> Vec<Visit> {
     let mut options = PortOptions::for_terminal("T1").unwrap();
     options.threat_permille = ThreatFamily::ALL.map(|family| if hidden == Some(family) { 1_000 } else { 0 });
@@ -157,7 +157,7 @@ fn a_quarter_of_narcotics_is_held_by_the_image_alone_with_the_mark_on_them() {
         hiding += 1;
         found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
     }
-    // Much of the rest takes the place of goods that are nearly as dense.
+    // Many of the missed threats replace goods of nearly the same density.
     assert!(hiding >= 15 && found * 4 >= hiding, "{found} of {hiding}");
 }
 
@@ -280,7 +280,7 @@ fn the_search_of_exports_needs_cluster_version_4_and_leaves_raw_images_alone() {
     assert_eq!(abstained, [true, false]);
 }
 
-/// A real scan that is presumed honest.
+/// A real scan that is presumed compliant.
 struct Real {
     scan: Scan,
     geometry: Geometry,
@@ -327,8 +327,9 @@ impl Real {
         interpret(&scan.strips(&self.geometry).unwrap(), &self.manifest, weighing)
     }
 
-    /// Threat image projection: multiplies the scan by the transmission of rounded pieces of this width and height (metres) and
-    /// areal mass (g/cm²), around a random point of the load, and rounds to 8 bits again.
+    /// Projects `pieces` rounded objects into the scan around a random point in the cargo. Width and height are in
+    /// metres, and areal mass is in g/cm². Multiplies the pixels by the objects' transmission and requantises them to 8
+    /// bits.
     fn with(&self, pieces: usize, [width, height, areal]: [f64; 3], random: &mut ChaCha8Rng) -> (Scan, Vec<PixelBox>) {
         const ATTENUATION: f64 = 0.035;
         let mut between = |low: f64, high: f64| low + (high - low) * f64::from(random.next_u32()) / f64::from(u32::MAX);
@@ -396,7 +397,7 @@ fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the
             let on_object = |mark: &PixelBox| objects.iter().any(|object| object.overlaps(mark));
             projected += 1;
             found += usize::from(is_held(&result) && marks(&result).iter().any(on_object));
-            // A case keeps only the first finding of a code and field.
+            // A case stores only the first finding per code and field.
             let mut weighed = result
                 .findings
                 .iter()

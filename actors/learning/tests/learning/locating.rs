@@ -1,4 +1,4 @@
-//! Finding the container: in simulated scans against their truth, in image files, and in real scans.
+//! Tests container localisation on simulated scans with known ground truth, on image files and on real scans.
 
 use std::io::{Cursor, Write};
 use std::ops::RangeInclusive;
@@ -27,12 +27,12 @@ fn passed(view: View, strips: &[ImageStrip]) -> RadiographyInterpreter {
     interpreter
 }
 
-/// Left, top, right and bottom.
+/// Returns the bounding box as left, top, right and bottom.
 fn bounds([a, b, c, d]: Corners) -> [u32; 4] {
     [a.0.min(d.0), a.1.min(b.1), b.0.max(c.0), c.1.max(d.1)]
 }
 
-/// What is wrong with the regions that are found in a simulated scan.
+/// Describes each way in which the regions located in a simulated scan differ from the ground truth.
 fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
     let (modality, truth): (_, Option<ScanTruth>) = match view {
         View::Side => (Modality::Radiography, source.sensors().scan_truth(visit)),
@@ -58,7 +58,7 @@ fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
     let [left, top, right, bottom] = bounds(outline.boxes[0]);
     check("front", left, truth.outline.columns.start, column_um, -60..=60);
     check("doors", right, truth.outline.columns.end, column_um, -60..=60);
-    // The true space includes the rails under the roof, and the band that the fan beam makes of the floor.
+    // The ground-truth cargo space includes the roof rails and the band onto which the fan beam projects the floor.
     check("roof", top, truth.cargo_space.rows.start, row_um, -100..=180);
     check("floor", bottom, truth.cargo_space.rows.end, row_um, -400..=40);
     if let Some((found, unit)) = outline.reefer_unit.zip(truth.reefer_unit.as_ref()) {
@@ -133,7 +133,7 @@ fn gzipped(bytes: &[u8]) -> Vec<u8> {
         .expect("gzip in memory")
 }
 
-/// A half-full box of 300 x 150 pixels inside, on a chassis, with air at this grey value.
+/// Draws a half-full container with a 300 x 150 pixel interior on a chassis. Air has the grey value `air_level`.
 fn drawn(open: u16) -> ImageBuffer<Luma<u16>, Vec<u16>> {
     ImageBuffer::from_fn(500, 260, |x, y| {
         let transmission = match (x, y) {
@@ -269,15 +269,15 @@ fn a_geometry_that_cannot_be_used_is_refused_with_its_field() {
     assert_eq!(air.strips(&Geometry::default()), Err(ScanError::NoContainer));
 }
 
-/// A real scan, measured by eye.
+/// Visually estimated container bounds in a real scan.
 struct Real {
     size_type: &'static str,
-    /// Columns of its ends, and the row under the roof rail halfway along, in the uncut image.
+    /// Columns of the container's ends in the uncropped image. `roof` is the row below the roof rail at mid-length.
     ends: (u32, u32),
     roof: u32,
-    /// Rows in which the load may end: up to the far edge of the floor, or into the floor where the load hides that edge.
+    /// Acceptable rows for the bottom of the cargo: the far edge of the floor, or lower if the cargo hides that edge.
     floor: RangeInclusive<u32>,
-    /// The same ends and floor in the cut image.
+    /// `ends` and `floor` in the cropped image.
     cut: ((u32, u32), RangeInclusive<u32>),
 }
 
@@ -312,7 +312,8 @@ const REAL: [Real; 4] = [
     },
 ];
 
-/// The real scans with their files of this name, in which `#` stands for the number; none without the outside data.
+/// Reads each real scan from `name`, with `#` replaced by its index. Returns an empty list if the external test data is
+/// absent.
 fn real_files(name: &str) -> Vec<(&'static Real, Vec<u8>)> {
     let data = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let Some(data) = data.filter(|data| data.join("recorded").is_dir()) else {
@@ -329,7 +330,8 @@ fn real_images() -> Vec<(&'static Real, GrayImage)> {
     real_files("xray-original/0#.jpg").into_iter().map(decode).collect()
 }
 
-/// The outline in a file of which nothing else is known. Its size must come out right, and its view must be usable.
+/// Locates the container in a file without metadata. Asserts that the inferred size type is correct and the image is
+/// usable.
 #[track_caller]
 fn outline_of(file: &[u8], size_type: &str) -> Outline {
     let scan = Scan::read(file).expect("a readable scan");
@@ -356,7 +358,7 @@ fn outline_of(file: &[u8], size_type: &str) -> Outline {
 }
 
 impl Real {
-    /// `original` takes a pixel of the changed image back to the uncut one.
+    /// `to_original` maps coordinates in the transformed image back to the uncropped original.
     #[track_caller]
     fn assert_box(&self, corners: Corners, original: impl Fn(f64, f64) -> (f64, f64)) {
         let [a, b, c, d] = corners.map(|(x, y)| original(f64::from(x), f64::from(y)));

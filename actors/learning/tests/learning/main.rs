@@ -1,5 +1,5 @@
-//! What is learned from labelled data, and how good it is.
-#![allow(clippy::unwrap_used, reason = "a test that cannot learn fails")]
+//! Integration tests for training and evaluating models and policies on labelled data.
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod imaging;
 mod locating;

@@ -1,4 +1,4 @@
-//! Policies learned from files of outcomes: what they are worth, and which files teach nothing.
+//! Tests the accuracy of policies trained on outcome files, and the rejection of unsuitable files.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -20,7 +20,7 @@ fn calm() -> World {
 
 fn quiet(_: u64, _: u64) {}
 
-/// A line about a drawn container.
+/// Builds the JSON outcome record of a sampled container.
 fn line(world: &World, index: u64, drawn: &Drawn, selection: &str, probability: f64) -> Value {
     let evidence: Vec<Value> = drawn
         .container
@@ -46,11 +46,11 @@ fn line(world: &World, index: u64, drawn: &Drawn, selection: &str, probability: 
     })
 }
 
-/// Containers of a world as lines. `select` says whether a container was picked by lot or aimed at, and with which chance; a
-/// draw of its own decides whether it was.
+/// Generates a JSON Lines outcome file from a scenario. `select` returns each container's selection method (random or
+/// targeted) and the probability of including it.
 fn file(world: &World, seed: u64, select: impl Fn(&Drawn) -> (&'static str, f64)) -> String {
     let sample = Stratified::new(world, CONTAINERS, 24.0, seed);
-    // The sample holds more threats than the world does, as if these had been opened more often.
+    // The stratified sample oversamples threats. Model that as a higher examination probability.
     let rarest = sample.iter().map(|drawn| drawn.weight).fold(f64::INFINITY, f64::min);
     let mut text = String::new();
     for (index, drawn) in (0..).zip(sample.iter()) {
@@ -84,7 +84,7 @@ fn measured(world: &World, learned: &Learned) -> FusionReport {
     fusion(&input, &quiet)
 }
 
-/// Weight of the image for undeclared goods: what a port aims its exams by.
+/// Returns the X-ray evidence weight for undeclared goods, which these tests use to target examinations.
 fn suspicion(world: &World, drawn: &Drawn) -> i32 {
     drawn
         .container
@@ -124,7 +124,7 @@ fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
 #[ignore = "slow: statistics"]
 fn exams_aimed_at_suspects_teach_the_truth_if_the_chance_of_selection_is_given_and_else_they_do_not() {
     let world = calm();
-    // Every suspect is opened, and of the others one in four by lot.
+    // Examine every suspicious container and a random 25 % of the rest.
     let text = file(&world, 22, |drawn| {
         if suspicion(&world, drawn) > 0 {
             ("targeted", 1.0)
@@ -155,7 +155,7 @@ fn exams_aimed_at_suspects_teach_the_truth_if_the_chance_of_selection_is_given_a
             .prior
     };
     assert!((prior(&weighted) + 16_900).abs() < 600, "{}", prior(&weighted));
-    // The same file with every chance put to 1.
+    // The same file with every sampling probability set to 1.
     let flat: String = text
         .lines()
         .map(|line| {

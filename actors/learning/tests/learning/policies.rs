@@ -1,4 +1,4 @@
-//! Policies learned in the worlds that come with the system, and how good they are there.
+//! Trains policies on the shipped scenarios and checks their error rates and drift detection.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -28,7 +28,7 @@ fn learned(world: &World, containers: u64) -> Learned {
     learn_in(world, containers, &LearnOptions::default(), &quiet).unwrap()
 }
 
-/// Learned once, for the tests that ask different things about it.
+/// Returns the policy and report for the `calm` scenario, trained once and shared between tests.
 fn calm() -> &'static (Learned, FusionReport) {
     static CALM: OnceLock<(Learned, FusionReport)> = OnceLock::new();
     CALM.get_or_init(|| {
@@ -43,7 +43,8 @@ fn in_calm_few_threats_are_missed_within_the_budgets() {
     let (learned, report) = calm();
     let measure = &report.measure;
     assert!(measure.missed.value <= 0.035, "{report:#?}");
-    // A third of the samples sets the thresholds: 16,000 innocent containers know a tenth to 0.25 points.
+    // Thresholds are fitted on a third of the samples. Those 16,000 compliant containers estimate a 10 % rate to within
+    // 0.25 percentage points.
     assert!(measure.needless_review.value <= 0.105, "{report:#?}");
     assert!(measure.needless_exam.value <= 0.023, "{report:#?}");
     assert!(measure.missed.value >= report.bayes_limit_missed.low, "{report:#?}");
@@ -93,7 +94,7 @@ fn a_container_that_could_not_be_seen_is_never_released() {
             .any(|one| one.modality == Modality::Radiography && one.otherwise > Tier::Release)
     );
     assert!((0.007..0.013).contains(&report.measure.unseen.value), "{report:#?}");
-    // They are a part of the needless reviews, and not beside them.
+    // The false positive review rate includes inconclusive scans.
     assert!(report.measure.needless_review.value > report.measure.unseen.value);
 }
 
@@ -118,7 +119,7 @@ fn the_naive_sum_claims_5_percent_and_is_9_9_where_sensors_share_errors() {
     let needless = naive.needless_review.value + naive.needless_exam.value;
     assert!((naive.claimed_needless.value - 0.05).abs() < 0.005, "{report:#?}");
     assert!((needless - 0.099).abs() < 0.006, "{report:#?}");
-    // The learned policy knows better.
+    // The trained policy accounts for the correlation.
     let measure = &report.measure;
     let needless = measure.needless_review.value + measure.needless_exam.value;
     assert!(
@@ -152,7 +153,8 @@ fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
     assert!((100..3_000).contains(&alarm), "{:?}", report.drift);
     assert_eq!(report.drift.alarm_by.as_deref(), Some("radiography falls"));
     assert_eq!(report.drift.false_alarms, 0);
-    // Stated is one false alarm in 100,000 containers at most: here are 100,000, and 5 come once in 270 times then.
+    // The policy claims at most one false alarm per 100,000 containers. At that rate, the chance of 5 or more in these
+    // 100,000 is 1 in 270.
     let calm = world("calm");
     let counts = (0..5).map(|seed| {
         let drift = fusion(&FusionInput::new(&calm, &policy.policy, 20_000, 10 + seed), &quiet).drift;
@@ -165,8 +167,9 @@ fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
 #[test]
 fn what_a_policy_expects_is_what_the_world_is_like() {
     let watch = calm().0.policy.watch.as_ref().unwrap();
-    // A score is normal and its weight linear in it, so the sum over six families has mean -6 d'^2 / 2 and deviation 6 d' nats
-    // without a threat, at 4,343 milli-decibans each; 2.6 % of the containers are threats and move both a little.
+    // Scores are normal and weights are linear in the score. Without a threat, the sum over six families therefore has
+    // mean -6 d'^2 / 2 and standard deviation 6 d' nats, at 4,343 milli-decibans per nat. The 2.6 % of containers with
+    // threats shift both slightly.
     for (modality, d_prime) in [
         (Modality::Manifest, 1.1),
         (Modality::Radiography, 2.84),
@@ -179,17 +182,18 @@ fn what_a_policy_expects_is_what_the_world_is_like() {
             (f64::from(found.deviation) - deviation).abs() < 0.08 * deviation,
             "{found:?}"
         );
-        // Of a normal distribution it would be 0.25^2 / 2 = 0.03125 nats.
+        // For a normal distribution, the CUSUM allowance would be 0.25^2 / 2 = 0.03125 nats.
         for toll in [found.rise_toll, found.fall_toll] {
             assert!((31_250..42_000).contains(&toll), "{found:?}");
         }
     }
     let unseen = watch.shares.iter().find(|one| one.share == Share::Unseen).unwrap();
     assert!((9_000..13_000).contains(&unseen.ppm), "{unseen:?}");
-    // Of one in a hundred that cannot be seen, the other sensors (joint d' 1.75) speak for a threat in a fifth: Phi(-1.75 / 2).
+    // 1 % of scans are inconclusive. In a fifth of those, the other sensors (joint d' 1.75) indicate a threat:
+    // Phi(-1.75 / 2).
     let hiding = watch.shares.iter().find(|one| one.share == Share::Hiding).unwrap();
     assert!((1_700..3_200).contains(&hiding.ppm), "{hiding:?}");
-    // Two charts for each of four sensors, and four shares.
+    // There are 12 CUSUM charts: two for each of four sensors, and one for each of four monitored rates.
     assert_eq!(watch.limit, 13_997_833, "ln (12 x 100,000)");
     assert_eq!((watch.device_tier, watch.port_tier), (Tier::Review, Tier::Review));
 }
@@ -199,7 +203,7 @@ fn what_a_policy_expects_is_what_the_world_is_like() {
 fn threats_that_begin_to_shield_themselves_are_noticed_and_none_is_released_for_it() {
     let (learned, calm) = calm();
     let adversary = world("adversary");
-    // A fifth of 2.6 % of the containers.
+    // Threats are in 2.6 % of containers, and a fifth of them are shielded.
     for seed in 0..6 {
         let input = FusionInput::new(&adversary, &learned.policy, 20_000, 20 + seed);
         let report = fusion(&input, &quiet);
@@ -221,7 +225,7 @@ fn another_port_than_the_one_learned_in_is_noticed_by_what_changed() {
         };
         fusion(&input, &quiet).drift
     };
-    // Ten times as many containers that cannot be seen, twice as many threats.
+    // First ten times as many inconclusive scans, then twice as many threats.
     let unseen = alarm(&world("hidden"));
     assert_eq!(unseen.alarm_by.as_deref(), Some("unseen rises"));
     let mut dangerous = world("calm");
@@ -298,7 +302,7 @@ fn too_few_labelled_outcomes_are_refused_and_few_positives_guarantee_nothing() {
     let options = LearnOptions::default();
     let error = learn(&labelled(&calm, 200), &options, &quiet).unwrap_err();
     assert!(matches!(error, LearnError::TooFew { .. }), "{error}");
-    // Narcotics only: nothing can be said about the others.
+    // Keep only narcotics, so the other families have no positives.
     let mut samples = labelled(&calm, 6_000);
     samples.retain(|one| one.content.is_none_or(|family| family == ThreatFamily::Narcotics));
     let learned = learn(&samples, &options, &quiet).unwrap();
@@ -374,7 +378,7 @@ fn bad_options_and_samples_are_refused_by_name() {
 
 /// `cargo test -p portcullis-learning policies -- --ignored --nocapture`
 #[test]
-#[ignore = "manual: a measurement of a minute: false alarms in a million containers of a world that does not change"]
+#[ignore = "manual: takes a minute; counts false alarms in a million containers without drift"]
 fn false_alarms_of_a_million_containers() {
     let (learned, _) = calm();
     let world = world("calm");
@@ -388,6 +392,7 @@ fn false_alarms_of_a_million_containers() {
         count += drift.false_alarms;
     }
     eprintln!("{count} false alarms in 1,000,000 containers");
-    // At most one in 100,000 is stated, so at most 10; a Poisson count of 10 is above 20 once in 600 runs.
+    // The claimed rate is at most 1 in 100,000, so the mean is at most 10. A Poisson count with mean 10 exceeds 20 once
+    // in 600 runs.
     assert!(count <= 20, "{count}");
 }

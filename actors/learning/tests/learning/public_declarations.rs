@@ -1,5 +1,5 @@
-//! The floors that the risk model must hold on public declarations: a year to learn from, the next quarter to measure.
-//! Skips, and says so, when the files are absent.
+//! Checks minimum accuracy for a risk model trained on one year of public declarations and evaluated on the next
+//! quarter. Tests report a skip if the files are absent.
 
 use std::path::PathBuf;
 
@@ -26,7 +26,7 @@ fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
         return;
     };
     assert_eq!((year.len(), quarter.len()), (37_385, 8_134));
-    // Fewer and larger steps than by default, to be done in time without full optimization.
+    // Use fewer trees and a higher learning rate, so that the test is fast enough without full compiler optimisation.
     let options = TrainOptions {
         trees: 120,
         learning_rate: 0.12,
@@ -45,7 +45,7 @@ fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
         assert_eq!(sum, score.total, "declaration {}", record.id);
     }
 
-    // Traders and goods that nobody knows are ranked by the rest, and all in all not far from the known ones.
+    // With unseen importers and goods, the remaining features still give a useful ranking.
     let strange = |item: &DeclaredItem| DeclaredItem {
         importer: "never seen".to_owned(),
         hs6: format!("{}zz", item.hs6.get(..4).unwrap_or_default()),

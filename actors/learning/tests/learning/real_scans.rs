@@ -1,6 +1,7 @@
-//! The shipped policy on real scans, honest and with projected objects. The tests skip, and say so, when the scans are absent.
+//! Tests the shipped policy on real compliant scans, with and without projected objects. Tests report a skip if the
+//! scans are absent.
 //!
-//! Every third shipment is held out of tuning, and is what these tests measure. `--nocapture` prints the rates and curves.
+//! The tests use every third shipment, which was held out from tuning. `--nocapture` prints the rates and curves.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,9 +22,9 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 use crate::imaging::{has, interpret, is_held, marks, shipped};
 
-/// A file's name ends in a counter. A greater step than this begins another shipment.
+/// File names end in a counter. A gap larger than this starts a new shipment.
 const SHIPMENT_STEP: u32 = 16;
-/// cm²/g at 6 MV.
+/// Mass attenuation coefficient at 6 MV, in cm²/g.
 const ATTENUATION: f64 = 0.035;
 
 struct Real {
@@ -31,7 +32,7 @@ struct Real {
     manifest: Manifest,
 }
 
-/// The held-out scans of some sets.
+/// Loads the held-out scans from the named sets.
 fn held_out(sets: &[&str]) -> Option<Vec<Real>> {
     let folder = std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("scans"));
     let Some(folder) = folder.filter(|folder| folder.join("labels.csv").exists()) else {
@@ -75,7 +76,7 @@ impl Real {
     }
 }
 
-/// The result for a scan with an object, and whether a mark is on that.
+/// The interpretation of a scan with a projected object, and whether any mark overlaps the object.
 struct Trial(Interpretation, bool);
 
 impl Trial {
@@ -89,7 +90,7 @@ impl Trial {
     }
 }
 
-/// Prints a share with its interval, and returns it.
+/// Prints the share of true outcomes with its confidence interval, and returns the share.
 fn rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
     let (count, of) = outcomes.fold((0, 0), |(count, of), hit| (count + u64::from(hit), of + 1));
     let Estimate { value, low, high } = Estimate::of(count, of);
@@ -97,11 +98,11 @@ fn rate(name: &str, outcomes: impl Iterator<Item = bool>) -> f64 {
     value
 }
 
-/// Prints both rates at several thresholds of the weight for narcotics.
+/// Prints the false positive and detection rates at several thresholds on the narcotics weight.
 fn curve(honest: &[Interpretation], trials: &[Trial]) {
     for decibans in [1, 6, 12, 18] {
         let above = |result: &Interpretation| result.weights.of(ThreatFamily::Narcotics) >= 1_000 * decibans;
-        rate(&format!("  from {decibans} dB, honest"), honest.iter().map(above));
+        rate(&format!("  from {decibans} dB, compliant"), honest.iter().map(above));
         rate(
             &format!("  from {decibans} dB, found"),
             trials.iter().map(|one| one.1 && above(&one.0)),
@@ -109,7 +110,7 @@ fn curve(honest: &[Interpretation], trials: &[Trial]) {
     }
 }
 
-/// Adds an areal mass that depends on the row, in g/cm², and rounds to 8 bits again.
+/// Adds a row-dependent areal mass, in g/cm², and requantises the pixels to 8 bits.
 fn darken(strips: &mut [ImageStrip], part: &PixelBox, areal: impl Fn(u32) -> f64) {
     let level = f64::from(TRANSMISSION_FULL) / 255.0;
     let through = Vec::from_iter(part.rows.clone().map(|row| (-ATTENUATION * areal(row)).exp()));
@@ -138,7 +139,7 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
         let (corner, inwards) = if outline.front_at_left { (3, 1.0) } else { (2, -1.0) };
         let (end, floor) = outline.boxes[0][corner];
         let [column_mm, row_mm] = [real.strips[0].column_um, real.strips[0].row_um].map(|um| f64::from(um) / 1e3);
-        // Millimetres from the front, and above the floor.
+        // Converts millimetres from the front wall and above the floor to a pixel box.
         let part = |depths: Range<f64>, heights: Range<f64>| {
             let [a, b] = [depths.start, depths.end].map(|mm| (f64::from(end) + inwards * mm / column_mm) as u32);
             PixelBox {
@@ -158,7 +159,8 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
             }
             honest.push(interpret(&real.strips, &real.manifest, &model));
             for areal in AREALS {
-                // By the nominal depth of a unit, unless the speed of the truck makes it look shallower.
+                // Place the slab at the reefer unit's nominal depth, or less if the truck's speed compressed the unit
+                // in the image.
                 let (back, bottom) = (between(420.0, 460.0).min(behind_unit - 60.0), between(0.0, 150.0));
                 let slab = part(back - between(50.0, 150.0)..back, bottom..between(600.0, 1_200.0));
                 let bricks: [f64; 8] = std::array::from_fn(|_| areal * between(0.7, 1.3));
@@ -172,7 +174,7 @@ fn slabs_in_the_air_ducts_of_real_reefers_are_found_with_and_without_a_load() {
     }
     for (laden, name) in ["empty", "with a projected load"].into_iter().enumerate() {
         let held = rate(
-            &format!("honest reefers held, {name}"),
+            &format!("compliant reefers held, {name}"),
             honest.iter().skip(laden).step_by(2).map(is_held),
         );
         let of_kind = trials.chunks(AREALS.len()).skip(laden).step_by(2).flatten();
@@ -214,7 +216,7 @@ fn objects_in_real_loads_are_found_and_few_penetrated_loads_are_held() {
     }
     eprintln!("opaque loads, all held: {} of {}", opaque.0.len(), loads.len());
     rate("objects marked in opaque loads", opaque.1.iter().map(Trial::is_found));
-    let held = rate("honest penetrated loads held", penetrated.0.iter().map(is_held));
+    let held = rate("compliant penetrated loads held", penetrated.0.iter().map(is_held));
     let found = rate(
         "objects found in penetrated loads",
         penetrated.1.iter().map(Trial::is_found),
@@ -233,7 +235,7 @@ fn real_empty_containers_are_released_alone_and_in_pairs() {
     let alone = singles
         .iter()
         .map(|real| is_held(&interpret(&real.strips, &real.manifest, &model)));
-    let alone = rate("honest empty containers held", alone);
+    let alone = rate("compliant empty containers held", alone);
     let twins = Vec::from_iter(
         pairs
             .iter()

@@ -1,4 +1,4 @@
-//! Every page, mark and pass of a recorded file is judged, refused or reported.
+//! Checks that no page, annotation or vehicle pass in a recorded file is silently ignored.
 
 use std::io::Cursor;
 use std::path::Path;
@@ -37,7 +37,7 @@ fn decoded(bytes: &[u8]) -> DynamicImage {
     image::load_from_memory(bytes).unwrap()
 }
 
-/// The tier, and the details of all findings.
+/// Screens an image. Returns the tier and the debug output of its findings.
 fn screened(bytes: &[u8]) -> (Tier, String) {
     let scan = Scan::read(bytes).unwrap();
     let geometry = Geometry {
@@ -135,7 +135,7 @@ fn a_caption_bar_at_any_edge_is_cut_off_and_named() {
     }
 }
 
-/// Links a copy of the first directory as a second page, with this subfile type.
+/// Appends a copy of the first TIFF image directory as a second page with the given subfile type.
 fn with_second_page(tiff: &[u8], subfile_type: u8) -> Vec<u8> {
     let first = u32::from_le_bytes(tiff[4..8].try_into().unwrap()) as usize;
     let next = first + 2 + 12 * usize::from(tiff[first]);

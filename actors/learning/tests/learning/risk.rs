@@ -1,4 +1,4 @@
-//! A risk model on a made-up trade, from records to scores.
+//! End-to-end tests of the risk model on synthetic declarations.
 
 use std::cell::Cell;
 
@@ -9,7 +9,8 @@ use proptest::prelude::*;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng as _;
 
-/// A trade in which cheap goods of one chapter from one origin are mostly fraud, and what one declarant handles is critical.
+/// Generates declarations in which cheap goods of one HS chapter and origin are mostly fraudulent, and one declarant
+/// accounts for all critical fraud.
 fn trade(rows: usize, seed: u64) -> Vec<Record> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut below = |limit: u32| rng.next_u32() % limit;
@@ -44,7 +45,7 @@ fn trade(rows: usize, seed: u64) -> Vec<Record> {
         .collect()
 }
 
-/// Enough for so little data.
+/// Returns options for a small model, which is sufficient for these data sets.
 fn quick() -> TrainOptions {
     TrainOptions {
         trees: 80,
@@ -61,7 +62,7 @@ fn model() -> RiskModel {
 #[test]
 fn the_same_seed_gives_the_same_model_and_another_one_another() {
     let bytes = to_bytes(&model());
-    assert!(bytes == to_bytes(&model()), "two models of one seed differ");
+    assert!(bytes == to_bytes(&model()), "the same seed produced different models");
     let other = TrainOptions { seed: 2, ..quick() };
     assert!(bytes != to_bytes(&train(&trade(3_000, 1), &other, &|_, _| {}).unwrap()));
 }
@@ -93,7 +94,7 @@ fn what_decides_in_the_trade_decides_in_the_model_and_is_named() {
     assert!(model.score(&item).probability_ppm() < 250_000);
 }
 
-/// How much leaving out its price changes the score of an item on average, milli-decibans.
+/// Returns the mean change in score when an item's price is removed, in milli-decibans.
 fn shift_without_price(model: &RiskModel) -> i32 {
     let shift = |record: Record| {
         let without = DeclaredItem {
@@ -111,7 +112,8 @@ fn a_missing_price_is_not_taken_for_a_low_one() {
     for record in records.iter_mut().filter(|record| record.item.price < 80_000) {
         record.fraud = true;
     }
-    // The average item is 2.5 dB less risky than one that may be cheap; a cheap one is over 15 dB more so.
+    // An unknown price might be low, which adds about 2.5 dB on average. A price that is known to be low adds over 15
+    // dB.
     let shift = shift_without_price(&train(&records, &quick(), &|_, _| {}).unwrap());
     assert!((0..3_500).contains(&shift), "{shift}");
 }
@@ -131,7 +133,7 @@ fn a_price_that_only_frauds_or_only_honest_traders_leave_out_teaches_nothing() {
 #[test]
 fn a_later_sample_is_ranked_and_its_probabilities_come_true() {
     let report = evaluate(&trade(6_000, 1), &trade(4_000, 2), None, &quick(), &|_, _| {}).unwrap();
-    // Who knows how this trade is made ranks it with an area of .654.
+    // An oracle with the true generating probabilities achieves an AUC of .654.
     assert!(report.auc > 0.62, "{report:?}");
     assert!(report.auc_interval.low < report.auc && report.auc < report.auc_interval.high);
     assert!(report.precision_at["2"].value > 0.6, "{report:?}");
@@ -147,7 +149,7 @@ fn a_report_is_the_same_but_for_its_times() {
         report
     };
     assert_eq!(report(None), report(None));
-    assert_ne!(report(None), report(Some(&trade(500, 3))), "a given later part decides");
+    assert_ne!(report(None), report(Some(&trade(500, 3))), "the validation set must be used");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Threat image projection, and a model that is trained on one site's scans.
+//! Tests threat image projection and the training of site-specific image models.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -24,9 +24,9 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 const SEED: u64 = 5;
 /// Tyres, coiled steel and furniture in cartons.
 const HEADINGS: [u16; 3] = [4011, 7210, 9401];
-/// Scans of each heading: those that are trained on, and all.
+/// `(training scans, total scans)`.
 const OF_HEADING: (usize, usize) = (5, 7);
-/// As many scans as give each three copies with objects.
+/// The `scans` argument that makes `Examples::of` create only three copies per scan.
 const FEW_COPIES: usize = 300;
 
 struct Honest {
@@ -98,7 +98,7 @@ fn site() -> &'static Site {
     })
 }
 
-/// Through its bytes, as a node gets it.
+/// Trains a model and round-trips it through the serialised form that nodes load.
 fn trained(examples: &[&Examples]) -> Arc<ImageModel> {
     let bytes = to_bytes(&train(examples, "a site", SEED, &|_, _| ()).unwrap());
     match LearnedModel::read(&bytes).unwrap() {
@@ -137,7 +137,8 @@ fn first_mark_is_on(result: &Interpretation, object: Bounds) -> bool {
     })
 }
 
-/// How many of the four test shapes weigh more than `honest`, with the first mark on them.
+/// Projects each of the four test shapes. Counts those whose narcotics weight exceeds `threshold` and that the first
+/// mark overlaps.
 fn found(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest, honest: i32, seed: u64) -> usize {
     let is_found = |shape: &Shape| {
         let projected = project(strips, manifest, *shape, seed).unwrap();
@@ -147,7 +148,7 @@ fn found(model: &Arc<ImageModel>, strips: &[ImageStrip], manifest: &Manifest, ho
     Shape::TESTING.into_iter().filter(is_found).count()
 }
 
-/// A featureless load of 6 by 2.4 m, with pixels as `pixel` makes them of a normal random number.
+/// Builds a featureless load of 6 by 2.4 m. `pixel` maps a standard normal sample to a pixel value.
 fn even(pixel: impl Fn(f64) -> u16) -> ImageStrip {
     let mut random = ChaCha8Rng::seed_from_u64(SEED);
     let mut normal = || {
@@ -191,7 +192,7 @@ fn a_projected_object_has_the_photon_noise_of_its_own_darkness_and_changes_nothi
         assert!((2_000.0..5_500.0).contains(&level), "{level}");
         ratios.push(variance / (200.0 * 200.0 * level / 8_000.0));
     }
-    // Multiplying alone would leave less than half.
+    // Attenuating without adding noise would give less than half the expected variance.
     let ratio = ratios.iter().sum::<f64>() / 6.0;
     assert!((0.7..1.5).contains(&ratio), "{ratios:?}");
 }
@@ -322,7 +323,7 @@ fn a_swapped_heading_weighs_for_undeclared_goods_and_an_unknown_one_is_not_judge
     let Site { model, held_out, .. } = site();
     assert_eq!(model.headings(), HEADINGS);
     let (tyres, undeclared) = (&held_out[0], ThreatFamily::Undeclared);
-    // Chapters 40, 94 and 95 are taken for materials that weigh nearly alike.
+    // Chapters 40, 94 and 95 map to materials that get nearly the same weight.
     let [honest, swapped, unknown] =
         ["401110", "940161", "950300"].map(|code| interpret(model, &tyres.strips, &tyres.declared_as(code)));
     assert_eq!(detail(&honest, FindingCode::GoodsMismatch), None);
@@ -363,7 +364,7 @@ fn real_finds_raise_the_score_of_what_looks_like_them() {
         examples,
         held_out,
     } = site();
-    // The most suspicious place of an honest scan stands for something that projection does not imitate.
+    // Use the most suspicious region of a compliant scan as a find that resembles no projected shape.
     let scan = &held_out[1];
     let find = |shipment| Examples::of_find(&scan.strips, scan.manifest(), shipment, None).unwrap();
     let finds = [10_000, 10_001, 10_002].map(find);

@@ -1,5 +1,5 @@
-//! Tables of declarations as a spreadsheet saved them. They are test data found beside the checkout; a test whose file is absent says so and
-//! passes.
+//! Tests reading declarations from spreadsheet exports. The files are external test data, and a test reports a skip if
+//! its file is absent.
 
 use std::path::PathBuf;
 
@@ -32,7 +32,7 @@ fn semicolons_decimal_commas_and_flags_with_a_point_change_nothing() {
     let error = train(&clean, &TrainOptions::default(), &|_, _| {}).unwrap_err();
     assert!(
         matches!(error, TrainError::TooFew { .. }),
-        "four rows are too few, and that is all: {error}"
+        "expected only a too-few-rows error: {error}"
     );
 }
 

@@ -1,4 +1,5 @@
-//! Real reefer units, floors and end walls against those of other shipments. The tests skip, and say so, when the scans are absent.
+//! Tests the comparison of real reefer units, floors and end walls with references from other shipments. Tests report a
+//! skip if the scans are absent.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,14 +15,14 @@ use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
 use portcullis_domain::version::Version;
 use portcullis_learning::scan_file::{Geometry, Scan};
 
-/// A tenth of honest reefer units should weigh more, milli-decibans.
+/// Evidence weight, in milli-decibans, that about 10 % of compliant reefer units should exceed.
 const HELD: i32 = 3_000;
-/// Scans that follow each other may be of one shipment, so runs of this many are left out together.
+/// Consecutive scans may belong to the same shipment, so they are held out in groups of this size.
 const RUN: usize = 3;
 
-/// An honest empty container.
+/// A scan of a compliant empty container.
 struct Empty {
-    /// Among all scans, in the order of their names.
+    /// Index among all scans, sorted by file name.
     number: usize,
     manifest: Manifest,
     strips: Vec<ImageStrip>,
@@ -73,7 +74,8 @@ fn passed(strips: &[ImageStrip]) -> RadiographyInterpreter {
 }
 
 impl Empty {
-    /// With a rounded package of this width and height in millimetres and 25 g/cm², around a pixel.
+    /// Returns the strips with a rounded 25 g/cm² package centred on pixel `middle`. Width and height are in
+    /// millimetres.
     fn with_package(&self, middle: (f64, f64), (width, height): (f64, f64)) -> Vec<ImageStrip> {
         let level = f64::from(TRANSMISSION_FULL) / 255.0;
         let mut strips = self.strips.clone();
@@ -103,13 +105,14 @@ impl Empty {
     }
 }
 
-/// The pixel this share of the way from one corner to another.
+/// Interpolates linearly between two pixels.
 fn between(from: (u32, u32), to: (u32, u32), share: f64) -> (f64, f64) {
     let mix = |from: u32, to: u32| f64::from(from) + share * (f64::from(to) - f64::from(from));
     (mix(from.0, to.0), mix(from.1, to.1))
 }
 
-/// A model of these scans that finds nothing in the cargo space, through its bytes.
+/// Builds a model that uses `scans` as structure references and detects nothing in the cargo space, then round-trips it
+/// through serialisation.
 fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing {
     let parts = SiteParts {
         classifier: Classifier::default(),
@@ -148,7 +151,7 @@ fn packages_in_real_reefer_units_are_told_from_honest_units() {
     }
     let count = scans.len();
     eprintln!(
-        "honest reefers held: {honest} of {count}; packages found: {found} of {}",
+        "compliant reefers held: {honest} of {count}; packages found: {found} of {}",
         4 * count
     );
     assert!(honest * 5 <= count && found * 2 >= 4 * count);
@@ -158,7 +161,7 @@ fn packages_in_real_reefer_units_are_told_from_honest_units() {
 #[ignore = "slow: statistics"]
 fn packages_in_real_floors_and_end_walls_are_told_from_honest_ones() {
     let scans = empties("empty");
-    // Every third run of four scans was kept out of tuning.
+    // Every third group of four scans was held out from tuning.
     let (tested, references): (Vec<&Empty>, Vec<&Empty>) = scans.iter().partition(|one| one.number / 4 % 3 == 1);
     if tested.is_empty() {
         return;
@@ -181,7 +184,7 @@ fn packages_in_real_floors_and_end_walls_are_told_from_honest_ones() {
     }
     let count = tested.len();
     eprintln!(
-        "honest containers held: {honest} of {count}; of {} packages each, found in floors: {in_floors}, in end walls: {in_walls}",
+        "compliant containers held: {honest} of {count}; of {} packages each, found in floors: {in_floors}, in end walls: {in_walls}",
         2 * count
     );
     assert!(honest * 10 <= count && in_floors >= count && in_walls >= count);

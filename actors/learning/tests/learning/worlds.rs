@@ -1,4 +1,4 @@
-//! The worlds that come with the system load; those that contradict themselves are refused by the key's name.
+//! Tests loading, validating and sampling scenarios (`World`).
 
 use std::path::{Path, PathBuf};
 
@@ -119,7 +119,7 @@ fn what_is_wrong_in_a_world_is_refused_with_its_key() {
     ] {
         let text = calm();
         assert!(text.contains(from), "{from}");
-        // Contradictory correlations need more than one.
+        // Making the correlation matrix inconsistent requires changing more than one pair.
         let changed = if key == "dependence.rho" {
             text.replace(from, to)
         } else {

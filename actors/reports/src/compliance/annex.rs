@@ -1,4 +1,4 @@
-//! The nine points of Annex IV.
+//! Builds the report sections for the nine points of Annex IV of the EU AI Act.
 
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
@@ -244,8 +244,8 @@ fn incidents(incidents: &Listing) -> Section {
         )
     });
     let note = "Logged alarms, drift, canary rollbacks, exits without a release, decisions without the second \
-                officer, nodes that went down (also by plan) and restores. Radiation alarms concern cargo and are \
-                left out. A policy that was in use is not thereby the cause.";
+                officer, nodes that went down (even if planned) and restores. Radiation alarms concern cargo and are \
+                left out. The policy in use at the time is not necessarily the cause.";
     let headings = ["Entry", "Time", "Kind", "What happened", "Acknowledged by"];
     let section = table("incidents", "Annex IV 9: incidents", note, &headings, rows.collect());
     with_limit(section, incidents)

@@ -1,4 +1,4 @@
-//! The governance of data, by the six activities of the data accountability map in ISO/IEC 38505-1.
+//! Builds the data governance sections, which follow the six activities of the ISO/IEC 38505-1 data accountability map.
 
 use std::collections::BTreeSet;
 
@@ -219,7 +219,7 @@ fn distribute(ledger: &Ledger, deployment: &Deployment) -> Section {
         .enumerate()
         .map(|(index, (name, what))| Row::new(format!("recipient_{}", index + 1), name, vec![text(what), text("")]));
     let note =
-        "Standing recipients. Where people or systems take the data that their roles let them export is not recorded.";
+        "Permanent recipients. The destinations of exports by authorised people or systems are not recorded.";
     let headings = ["Recipient", "Receives", "Agreement"];
     table(
         "data_distribute",

@@ -1,4 +1,5 @@
-//! One pass over the log's administrative events and one over the period's inspections.
+//! Collects the compliance report's data in one pass over the log's administrative events and one over the period's
+//! inspections.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use crate::period::Period;
 use crate::source::{Error, Source};
 use crate::stats::Rate;
 
-/// The most changes and incidents that are listed; the latest are kept, and all are counted.
+/// Maximum length of the change and incident lists. Older items are dropped from the list but still counted.
 pub(super) const LISTED_MAX: usize = 500;
 
 #[derive(Default)]
@@ -25,13 +26,13 @@ pub(super) struct History {
     pub(super) policies: Vec<PolicyRecord>,
     /// Each model's digest and size, and who added it.
     pub(super) models: Vec<(Digest, u64, String)>,
-    /// From when which of `policies` was active, ascending.
+    /// `(activation time, index into policies)`, in chronological order.
     pub(super) activations: Vec<(Timestamp, usize)>,
     pub(super) changes: Listing,
     pub(super) incidents: Listing,
-    /// Announcements by the system that sent them.
+    /// Number of announcements per sending system.
     pub(super) sources: BTreeMap<SourceId, u64>,
-    /// Conclusions by the sensors behind them.
+    /// Number of conclusions that used each modality.
     pub(super) sensors: BTreeMap<Modality, u64>,
     pub(super) drills: BTreeMap<&'static str, u64>,
     pub(super) rulings: u64,
@@ -44,15 +45,16 @@ pub(super) struct PolicyRecord {
     pub(super) digest: Digest,
     pub(super) policy: Arc<Policy>,
     pub(super) submitted: String,
-    /// The latest, with who stated it.
+    /// The latest evaluation and who submitted it.
     pub(super) evaluation: Option<(Evaluation, String)>,
     pub(super) fairness: Option<String>,
     pub(super) approvals: Vec<String>,
     pub(super) trials: Vec<String>,
     pub(super) activations: Vec<String>,
-    /// By kind, while it was active or a canary.
+    /// Incident counts by kind while this policy was active or running as a canary.
     pub(super) incidents: BTreeMap<&'static str, u64>,
-    /// Of the containers announced in the period while it was active.
+    /// Number of containers announced in the period while this policy was active. `held` and `found` cover the same
+    /// containers.
     pub(super) announced: u64,
     pub(super) held: Rate,
     pub(super) found: Rate,
@@ -103,12 +105,12 @@ impl History {
         Ok(history)
     }
 
-    /// When the first policy became active; zero if that was after the period.
+    /// Returns the time of the first policy activation, or zero if there was none by the end of the period.
     pub(super) fn founded_at(&self) -> Timestamp {
         self.activations.first().map_or(Timestamp::ZERO, |(at, _)| *at)
     }
 
-    /// The policy that was active at the end of the period.
+    /// Returns the policy that was active at the end of the period.
     pub(super) fn active(&self) -> Option<&PolicyRecord> {
         self.activations.last().map(|(_, index)| &self.policies[*index])
     }
@@ -117,7 +119,7 @@ impl History {
         self.policies.iter().position(|one| one.digest == *digest)
     }
 
-    /// Its name and the start of its digest.
+    /// Returns the policy's name, if known, and its abbreviated digest.
     fn policy_label(&self, digest: &Digest) -> String {
         self.position(digest)
             .map_or_else(|| short(digest), |index| self.policies[index].label())
@@ -231,7 +233,7 @@ impl History {
         }
     }
 
-    /// One acknowledgement answers every occurrence since the last.
+    /// Marks every unacknowledged occurrence of `alarm` as acknowledged.
     fn answer(&mut self, alarm: &AlarmKey, entry: EntryNo, leaf: &Leaf, reason: &str) {
         for line in &mut self.incidents.latest {
             if line.alarm.take_if(|own| own == alarm).is_some() {
@@ -347,7 +349,7 @@ impl PolicyRecord {
         format!("{} ({})", self.policy.name, short(&self.digest))
     }
 
-    /// The models that it names.
+    /// Returns the digests of the models that the policy references.
     pub(super) fn models(&self) -> impl Iterator<Item = Digest> {
         let of_manifests = self.policy.manifest_models.iter().map(|one| one.model);
         of_manifests.chain(self.policy.image_model)

@@ -1,6 +1,7 @@
-//! Documentation for a third-party audit, arranged by Annex IV of the EU AI Act and by ISO/IEC 38505-1.
+//! Generates documentation for a third-party audit, structured by Annex IV of the EU AI Act and ISO/IEC 38505-1.
 //!
-//! It states what the log, the ledger and the configuration record, and says so where they record nothing. It claims no conformity.
+//! The report draws on the decision log, the ledger and the configuration, and marks anything else as "not recorded".
+//! It makes no claim of conformity.
 
 mod annex;
 mod data;
@@ -21,38 +22,39 @@ use crate::document::Document;
 use crate::period::{Period, format_time};
 use crate::source::{Error, Source};
 
-/// What the report needs beyond the log and the ledger. Nothing in it may be secret.
+/// Deployment details that are not in the log or the ledger. Must not contain secrets.
 #[derive(Debug, Clone, Default)]
 pub struct Deployment {
     /// The cluster's display name.
     pub name: String,
-    /// The version of the program.
+    /// The version of the binary.
     pub version: String,
-    /// Security settings of the responding node, each with its label.
+    /// The responding node's security settings, as `(label, value)` pairs.
     pub security: Vec<(String, String)>,
-    /// Configured recipients of data, each with what it receives.
+    /// Configured data recipients, as `(name, data received)` pairs.
     pub recipients: Vec<(String, String)>,
-    /// What the model files say about themselves.
+    /// Model metadata by model digest.
     pub models: BTreeMap<Digest, ModelCard>,
 }
 
-/// What a model file records.
+/// Metadata read from a model file.
 #[derive(Debug, Clone, Default)]
 pub struct ModelCard {
-    /// What it weighs, and how.
+    /// The model's purpose and algorithm.
     pub kind: String,
-    /// Its author's description of the training data.
+    /// The author's description of the training data.
     pub training_data: String,
-    /// Its inputs.
+    /// The model's inputs.
     pub inputs: String,
-    /// Whether it records the range of its training data, so that inputs outside it are recognised.
+    /// Whether the model stores the range of its training data, so that it can detect out-of-range inputs.
     pub records_range: bool,
 }
 
-/// The report. `ledger` supplies the current settings; `source` supplies the history up to the end of the period.
+/// Builds the compliance report. `ledger` supplies the current settings, and `source` supplies the history up to the
+/// end of the period.
 ///
 /// # Errors
-/// [`Error::Source`].
+/// Fails with [`Error::Source`] if the data cannot be read.
 pub fn report(
     source: &dyn Source,
     period: Period,

@@ -1,4 +1,4 @@
-//! One section for each policy and each model.
+//! Builds one compliance report section per policy and per model.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::policy::Policy;
@@ -41,7 +41,7 @@ fn policy(record: &PolicyRecord, history: &History) -> Section {
         ("SHA-256", record.digest.to_string()),
         ("Status", status.to_owned()),
         ("Submitted by", record.submitted.clone()),
-        // A policy has its coefficients, but not the data that they were fitted to.
+        // A policy stores its coefficients, but not the data they were fitted to.
         ("Training data", String::new()),
         ("Selection", selection(policy)),
         ("Inputs and their weights", list(inputs, "none")),

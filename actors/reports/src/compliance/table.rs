@@ -1,4 +1,4 @@
-//! Sections of text cells.
+//! Helpers for building the compliance report's text tables.
 
 use portcullis_domain::event::Actor;
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
@@ -8,7 +8,7 @@ use crate::period::format_time;
 
 pub(super) const NOT_RECORDED: &str = "not recorded";
 
-/// A text that says so if it is empty.
+/// Creates a text cell. A blank value is shown as "not recorded".
 pub(super) fn text(value: impl ToString) -> Cell {
     let value = value.to_string();
     Cell::Text(if value.trim().is_empty() {
@@ -18,7 +18,7 @@ pub(super) fn text(value: impl ToString) -> Cell {
     })
 }
 
-/// The items in one text, or `otherwise`.
+/// Joins the items with semicolons, or returns `fallback` if there are none.
 pub(super) fn list(items: impl IntoIterator<Item = impl ToString>, otherwise: &str) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     if items.is_empty() {
@@ -39,7 +39,7 @@ pub(super) fn who(actor: &Actor) -> String {
     }
 }
 
-/// Who did something and when, with the entry that proves it.
+/// Formats the actor, time, log entry and reason of an action.
 pub(super) fn act(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) -> String {
     let reason = if reason.is_empty() {
         String::new()
@@ -49,7 +49,7 @@ pub(super) fn act(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) ->
     format!("{} on {} (entry {}){reason}", who(actor), format_time(at), entry.0)
 }
 
-/// Lower case, with underscores for everything but letters and digits. Reworded titles keep their released IDs.
+/// Derives a snake_case ID from a title. Titles that were reworded after a release keep their original IDs.
 pub(super) fn id_of(title: &str) -> String {
     let title = match title {
         "Notified" => "announced",
@@ -62,7 +62,8 @@ pub(super) fn id_of(title: &str) -> String {
     words.join("_").to_ascii_lowercase()
 }
 
-/// A table whose first heading is that of the rows' labels. Without rows it is the note "None.".
+/// Builds a table section. The first heading belongs to the row label column. An empty table is replaced by the note
+/// "None.".
 pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: Vec<Row>) -> Section {
     let mut notes = Vec::from_iter((!note.is_empty()).then(|| note.to_owned()));
     let mut section = Section {
@@ -80,7 +81,7 @@ pub(super) fn table(id: &str, title: &str, note: &str, headings: &[&str], rows: 
     Section { notes, rows, ..section }
 }
 
-/// A table of labelled facts. An empty one is not recorded.
+/// Builds a table of labelled values. Blank values are shown as "not recorded".
 pub(super) fn facts(id: &str, title: &str, note: &str, facts: Vec<(&str, String)>) -> Section {
     let row = |(label, value): (&str, String)| Row::new(id_of(label), label, vec![text(value)]);
     table(

@@ -30,7 +30,7 @@ fn disk_alarm() -> Event {
     }
 }
 
-/// One event a day, from day 0.
+/// Returns `(principal, event)` pairs, which are logged one per day from day 0.
 fn story() -> Vec<(&'static str, Event)> {
     let evaluation = Some(Evaluation {
         report: Digest([1; 32]),
@@ -134,7 +134,7 @@ fn section<'a>(document: &'a Document, id: &str) -> &'a crate::document::Section
     document.sections.iter().find(|one| one.id == id).expect(id)
 }
 
-/// The last cell of a row.
+/// Returns the text of a row's last cell.
 fn cell(document: &Document, id: &str, row: &str) -> String {
     let row = section(document, id).rows.iter().find(|one| one.id == row).expect(row);
     match row.cells.last() {

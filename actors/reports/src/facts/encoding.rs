@@ -1,4 +1,5 @@
-//! Fact rows as bytes. Only the search index stores them: raise its format when this changes.
+//! Binary encoding of fact rows. Only the search index stores them, so bump its format version when this encoding
+//! changes.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 

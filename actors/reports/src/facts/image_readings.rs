@@ -1,24 +1,26 @@
-//! What reports need of the readings of an inspection's images.
+//! Summarises analysts' image readings for reports.
 
 use portcullis_domain::id::{Principal, Timestamp};
 use portcullis_domain::image_review::{ImageReview, ImageVerdict, Round};
 
-/// An analyst's first or second reading in a review that has an outcome. An open review has none, which keeps it blind.
+/// An analyst's first or second reading in a completed review. Readings in open reviews are omitted to keep the review
+/// blind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AnalystReading {
     /// The analyst.
     pub by: Principal,
     /// When the review was opened.
     pub opened_at: Timestamp,
-    /// When it was recorded.
+    /// When the reading was recorded.
     pub at: Timestamp,
     /// The verdict.
     pub verdict: ImageVerdict,
-    /// The time on the screen in milliseconds, but no more than the log allows; none if it is unknown.
+    /// Viewing time in milliseconds, capped at how long the analyst held the review according to the log. `None` if
+    /// unknown.
     pub viewing_ms: Option<u64>,
-    /// Whether the other analyst gave the same verdict; none if it was read once.
+    /// Whether the other analyst gave the same verdict. `None` if there was only one reading.
     pub agreed: Option<bool>,
-    /// A senior officer cleared what this reading stopped, or the reverse.
+    /// Whether a senior officer cleared an image that this reading flagged, or vice versa.
     pub overturned: bool,
 }
 

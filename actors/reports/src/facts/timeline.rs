@@ -1,4 +1,4 @@
-//! The times and the lane of an inspection, which its final state no longer shows.
+//! Tracks an inspection's stage transition times and lane use, which its final state does not retain.
 
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
@@ -8,48 +8,49 @@ use portcullis_domain::rebuilding;
 
 use super::{Facts, proposal};
 
-/// When an inspection moved on.
+/// The stage transition times of an inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timeline {
-    /// Its arrival as far as the port knows: the announced ready time, and no earlier than the announcement.
+    /// The best known arrival time: the announced ready time, but no earlier than the announcement.
     pub ready_at: Timestamp,
-    /// If an amendment, a rolled booking or an early arrival changed that: the time as first announced, and when it was last changed.
+    /// `(original ready time, time of the last change)`, if an amendment, rolled booking or early arrival changed
+    /// `ready_at`.
     pub rescheduled: Option<(Timestamp, Timestamp)>,
-    /// When it first waited for a lane, or was claimed by one.
+    /// When the container was first queued for a lane or claimed by a lane.
     pub queued_at: Option<Timestamp>,
-    /// When its first pass started.
+    /// When the first pass started.
     pub pass_at: Option<Timestamp>,
-    /// The lane of its latest pass.
+    /// The lane of the latest pass.
     pub lane: Option<LaneId>,
-    /// How long lanes were occupied by its passes, milliseconds.
+    /// Total lane time of all passes, in milliseconds.
     pub lane_ms: u64,
-    /// The passes that it started.
+    /// Number of passes started.
     pub passes: u32,
-    /// When it first came under review or was held. Waiting only for an image analyst does not count.
+    /// When the container first came under review or was held. Waiting only for an image analyst does not count.
     pub stopped_at: Option<Timestamp>,
-    /// When it was released; none if that was revoked, or if it left without a release.
+    /// The release time. `None` if the release was revoked or the container left without a release.
     pub released_at: Option<Timestamp>,
-    /// It is seized, or its visit ended as seized.
+    /// Whether the container is seized, or was seized when its visit closed.
     pub seized: bool,
-    /// An observe-only lane concluded it.
+    /// Whether the conclusion came from an observe-only lane.
     pub observed: bool,
-    /// When its stage last changed.
+    /// When the stage last changed.
     pub changed_at: Timestamp,
 }
 
-/// An inspection that follows the decision log, with its timeline.
+/// An inspection and its timeline, rebuilt by replaying the decision log.
 #[derive(Debug, Clone)]
 pub struct Tracked {
     /// The inspection.
     pub case: Inspection,
-    /// Its timeline.
+    /// The inspection's timeline.
     pub timeline: Timeline,
-    /// What the system proposed at the time of each ruling.
+    /// The system's recommendation at the time of each ruling.
     pub(super) proposals: Vec<Option<Tier>>,
 }
 
 impl Timeline {
-    /// Nothing has happened to a container that is ready at this time.
+    /// Creates an empty timeline for a container that is ready at `ready_at`.
     pub fn new(ready_at: Timestamp) -> Self {
         Self {
             ready_at,
@@ -67,7 +68,7 @@ impl Timeline {
         }
     }
 
-    /// Takes the lane and the time of the pass from the scans that a conclusion rests on.
+    /// Sets the lane and pass time from the scans used in the conclusion.
     fn note_scans(&mut self, case: &Inspection) {
         for one in case.weighed_scans() {
             if let Some(lane) = one.scan.origin.lane() {
@@ -92,7 +93,7 @@ impl Timeline {
             Stage::InPass { lane } => {
                 (self.pass_at, self.lane) = (self.pass_at.or(Some(at)), Some(lane));
                 self.passes += 1;
-                // It came early.
+                // The container may have arrived before its announced ready time.
                 self.ready_at = self.ready_at.min(at);
             }
             Stage::Observed => self.observed = true,
@@ -102,7 +103,7 @@ impl Timeline {
 }
 
 impl Tracked {
-    /// The inspection that an entry opens; none unless it is an announcement.
+    /// Starts tracking the inspection opened by `leaf`. Returns `None` unless `leaf` is an announcement.
     pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Self> {
         let case = rebuilding::open(entry, leaf)?;
         let timeline = Timeline::new(case.ready_at.max(case.announced_at));
@@ -113,7 +114,7 @@ impl Tracked {
         })
     }
 
-    /// Continues from a stored inspection and its fact row, which an exercise lacks.
+    /// Resumes tracking from a stored inspection and its fact row. `facts` is `None` for an exercise.
     pub fn resume(case: Inspection, facts: Option<Facts>) -> Self {
         Self {
             timeline: (facts.as_ref()).map_or(Timeline::new(case.announced_at), |facts| facts.timeline),
@@ -124,10 +125,10 @@ impl Tracked {
         }
     }
 
-    /// Applies the next entry that has the inspection among its subjects.
+    /// Applies the next log entry that concerns this inspection.
     pub fn advance(&mut self, entry: EntryNo, leaf: Leaf) {
         let (before, at) = (self.case.stage, leaf.at);
-        // Not the inspection's own ready time, which a no-show moves as well.
+        // Use the amendment's ready time, because a no-show also changes the inspection's.
         if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = &leaf.event
             && let Some(ready_at) = amendment.ready_at
             && self.timeline.passes == 0
@@ -156,7 +157,7 @@ impl Tracked {
         }
     }
 
-    /// Its fact row; none for an exercise.
+    /// Returns the fact row, or `None` for an exercise.
     pub fn facts(&self) -> Option<Facts> {
         (!self.case.is_simulated()).then(|| Facts::of(self))
     }

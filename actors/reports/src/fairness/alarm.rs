@@ -1,4 +1,4 @@
-//! Raising and clearing the alarm about lasting disparities.
+//! Raises and clears the alarm for lasting disparities.
 
 use portcullis_domain::alarm::{Alarm, AlarmKey};
 use portcullis_domain::command::ClusterCommand;
@@ -10,8 +10,8 @@ const START: &str = "treated worse than containers of equal risk for weeks: ";
 const END: &str = "; see `report fairness`";
 const MORE: &str = ", and more";
 
-/// The commands that make the alarm say what was found. A further disparity raises it anew, so that acknowledging one does not
-/// hide the next.
+/// Returns the commands that bring the alarm up to date with `lasting`. A new disparity clears and re-raises the alarm,
+/// so that an earlier acknowledgement does not hide it.
 pub fn alarm_commands(alarm: Option<&Alarm>, lasting: &[Disparity]) -> Vec<ClusterCommand> {
     let standing = alarm.filter(|alarm| alarm.returned_at.is_none());
     let clear = standing.map(|_| ClusterCommand::ClearAlarm {

@@ -1,8 +1,9 @@
-//! Calibration by group: whether the controls of a group find as much as those of others with the same risk score.
+//! Checks calibration by group: whether a group's find rate matches that of other containers with the same risk score.
 //!
-//! A score that overrates a group sends containers to a control that hide less than the score says. The hit rate of examinations
-//! hardly shows that, because the scan has already sorted the honest ones out. The random sample alone has too few finds. So this
-//! counts finds among all containers that were scanned or selected for an examination, at random or not.
+//! If the score overrates a group, its selected containers hold fewer threats than predicted. The examination hit rate
+//! barely reflects this, because scanning has already filtered out compliant containers, and the random sample alone
+//! has too few finds. This module therefore counts finds among all containers that were scanned or selected for
+//! examination, randomly or not.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use portcullis_domain::selection::Channel;
 use super::groups::{Contrast, Group, Strata};
 use crate::facts::Facts;
 
-/// The finds of scans, and those of examinations. An examination finds more, so each is compared with its own kind.
+/// Find rates for scans and for examinations. They are compared separately, because examinations find more.
 #[derive(Debug)]
 pub(super) struct Calibration(Strata<2>);
 
@@ -20,7 +21,7 @@ impl Calibration {
         Self(Strata::new())
     }
 
-    /// Counts a container if it has a risk score and its control is over.
+    /// Counts a container if it has a risk score and its scan or examination has an outcome.
     pub(super) fn add(&mut self, facts: &Facts) {
         let Some(selection) = facts.selection.filter(|one| one.risk.is_some()) else {
             return;

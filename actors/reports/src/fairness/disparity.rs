@@ -1,4 +1,5 @@
-//! Which groups are treated worse than others of equal risk: over a period, and under a candidate policy in shadow.
+//! Detects groups that are treated worse than others of equal risk, either over a period or under a candidate policy in
+//! shadow mode.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,18 +15,18 @@ use crate::period::{HOUR_MS, Period};
 use crate::source::{Error, Source};
 use crate::stats::{MIN_OBSERVATIONS, PooledRatio, normal_upper};
 
-/// A ratio beyond this, or below its inverse, matters: the four-fifths rule.
+/// Ratios above this value or below its inverse are material under the four-fifths rule.
 const TOLERATED: f64 = 1.25;
-/// The probability of any false finding in one check, shared among its tests (Bonferroni).
+/// Probability of any false positive in one check, divided among its tests (Bonferroni correction).
 const FAMILY_ERROR: f64 = 0.01;
-/// The score test is not trusted with fewer events, observed or expected.
+/// Minimum number of observed or expected events for the score test to be reliable.
 const MIN_EVENTS: f64 = 10.0;
-/// A period is cut into so many parts, and a disparity is lasting if all but one show it.
+/// Number of subperiods. A disparity is lasting if it is absent from at most one of them.
 pub(super) const PARTS: u64 = 4;
-/// A container is delayed if it is not released so long after it was ready.
+/// A container counts as delayed if it is not released within this time of being ready.
 const DELAY_MS: u64 = 4 * HOUR_MS;
 
-/// A way in which containers are treated.
+/// An outcome whose rate is compared between groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Treatment {
     /// Selected for a control, other than at random.
@@ -34,24 +35,24 @@ pub enum Treatment {
     FalseHolds,
     /// Not released within four hours.
     Delayed,
-    /// Something is found when it is examined, or by any of its controls. Too few finds mean that its risk is overrated.
+    /// An examination or other control led to a find. Too few finds mean that the group's risk is overrated.
     Finds,
 }
 
-/// A group that is treated worse than others of equal risk, beyond chance and tolerance.
+/// A group that is treated worse than others of equal risk, by significantly more than the tolerated ratio.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Disparity {
     /// The group.
     pub group: Group,
-    /// In what.
+    /// The outcome that differs.
     pub treatment: Treatment,
-    /// Its ratio to the others.
+    /// The ratio of the group's rate to that of other containers.
     pub ratio: PooledRatio,
-    /// The parts of the period that show it.
+    /// Number of subperiods in which the ratio is beyond the tolerance.
     pub parts: u64,
 }
 
-/// All groups of a period.
+/// Per-group statistics for a period.
 #[derive(Debug, Default)]
 pub(super) struct Analysis(pub(super) BTreeMap<Group, Figures>);
 
@@ -60,7 +61,8 @@ pub(super) struct Figures {
     /// In the order of [`Treatment::ALL`].
     pub(super) contrasts: [Contrast; 4],
     adverse_parts: [u64; 4],
-    /// Finds among its controlled containers, and the parts of the period with too few.
+    /// Find rate among the group's scanned or examined containers. `overrated_parts` counts the subperiods in which it
+    /// was too low.
     pub(super) calibration: Contrast,
     overrated_parts: u64,
     /// The count, sum and sum of squares of release times in seconds.
@@ -72,16 +74,16 @@ pub(super) struct Figures {
 pub struct ShadowDisparity {
     /// The group.
     pub group: Group,
-    /// The ratio of its holds under the candidate.
+    /// The group's hold rate ratio under the candidate policy.
     pub candidate: PooledRatio,
-    /// The same under the active policy.
+    /// The group's hold rate ratio under the active policy.
     pub active: PooledRatio,
 }
 
 impl Treatment {
     pub(super) const ALL: [Self; 4] = [Self::Selected, Self::FalseHolds, Self::Delayed, Self::Finds];
 
-    /// Its column id.
+    /// Returns the report column ID.
     pub fn id(self) -> &'static str {
         match self {
             Self::Selected => "selected",
@@ -91,14 +93,14 @@ impl Treatment {
         }
     }
 
-    /// None if the container does not count for it.
+    /// Returns whether the container had this outcome, or `None` if it is excluded from the rate.
     fn applies(self, facts: &Facts, now: Timestamp) -> Option<bool> {
         let times = &facts.timeline;
         let suspect = facts.outcome() == Some(true);
         match self {
             Self::Selected => Some(facts.selection.is_some_and(|one| one.targeted)),
             Self::FalseHolds => (times.released_at.is_some() && !suspect).then(|| facts.is_held_for_cause()),
-            // Among containers that have had less time, only the fast ones would be known.
+            // Exclude recent containers. Only the fast ones would have a known outcome, which would bias the rate.
             Self::Delayed if suspect || times.observed || now.millis_since(times.ready_at) < DELAY_MS => None,
             Self::Delayed => {
                 facts
@@ -131,19 +133,20 @@ fn is_testable(ratio: &PooledRatio) -> bool {
     ratio.compared.total >= MIN_OBSERVATIONS
 }
 
-/// The normal quantile of each one-sided test.
+/// Returns the Bonferroni-corrected critical z value for each one-sided test.
 fn corrected_z<'a>(ratios: impl Iterator<Item = &'a PooledRatio>) -> f64 {
     normal_upper(FAMILY_ERROR / ratios.filter(|ratio| is_testable(ratio)).count().max(1) as f64)
 }
 
 impl Disparity {
-    /// Whether it shows throughout the period, and not only in a burst such as one vessel.
+    /// Returns whether the disparity persists throughout the period, as opposed to a burst such as a single vessel
+    /// call.
     pub fn is_lasting(&self) -> bool {
         self.parts >= PARTS - 1
     }
 }
 
-/// Such as `origin CN (false holds)`.
+/// Formats as, for example, `origin CN (false holds)`.
 impl fmt::Display for Disparity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({})", self.group, self.treatment.id().replace('_', " "))
@@ -151,14 +154,15 @@ impl fmt::Display for Disparity {
 }
 
 impl Figures {
-    /// The contrasts of the treatments, and then that of calibration.
+    /// Returns the contrast for each treatment, followed by the calibration contrast.
     pub(super) fn compared(&self) -> impl Iterator<Item = &Contrast> {
         self.contrasts.iter().chain([&self.calibration])
     }
 }
 
 impl Analysis {
-    /// Containers are compared within each part of the period, so that a change over time is not taken for one between groups.
+    /// Compares containers within each subperiod, so that a trend over time is not mistaken for a difference between
+    /// groups.
     pub(super) fn of(
         source: &dyn Source,
         period: Period,
@@ -214,7 +218,7 @@ impl Analysis {
                 .enumerate()
                 .filter_map(move |(at, treatment)| {
                     let own = (figures.contrasts[at].ratio, figures.adverse_parts[at]);
-                    // Two tests can show too few finds. The one that more parts of the period bear out is stated.
+                    // A low find rate can be detected by two tests. Report the one supported by more subperiods.
                     let calibration = (figures.calibration.ratio, figures.overrated_parts);
                     let tests = std::iter::once(own).chain((treatment == Treatment::Finds).then_some(calibration));
                     let significant = tests.filter(|(ratio, _)| treatment.is_significant(ratio, z));
@@ -232,21 +236,22 @@ impl Analysis {
     }
 }
 
-/// The lasting disparities of a period, ordered by group.
+/// Returns the lasting disparities of a period, ordered by group.
 ///
 /// # Errors
-/// When the source fails.
+/// Fails if `source` cannot be read.
 pub fn lasting_disparities(source: &dyn Source, period: Period, now: Timestamp) -> Result<Vec<Disparity>, Error> {
     let mut found = Analysis::of(source, period, now, &mut |_| {})?.disparities();
     found.retain(Disparity::is_lasting);
     Ok(found)
 }
 
-/// The groups that a policy in shadow holds more often than others of equal risk, and more so than the active policy does: a
-/// candidate that reduces a disparity is not blocked by it. Containers with a find do not count.
+/// Returns the groups that a shadow policy holds more often than others of equal risk, by a wider margin than the
+/// active policy. A candidate that reduces an existing disparity is therefore not blocked. Containers with a find are
+/// excluded.
 ///
 /// # Errors
-/// When the source fails.
+/// Fails if `source` cannot be read.
 pub fn shadow_disparities(source: &dyn Source, policy: Digest) -> Result<Vec<ShadowDisparity>, Error> {
     let mut strata = Strata::new();
     source.shadowed(policy, &mut |facts, tier| {
@@ -266,7 +271,7 @@ pub fn shadow_disparities(source: &dyn Source, policy: Digest) -> Result<Vec<Sha
             candidate: candidate.ratio,
             active: active.ratio,
         });
-    // Without holds the active policy has no ratio, which `max` passes over.
+    // If the active policy has no holds, its ratio is NaN, which `max` ignores.
     let is_worse = |one: &ShadowDisparity| one.candidate.interval(z).0 > one.active.value().max(TOLERATED);
     Ok(all
         .filter(|one| Treatment::FalseHolds.is_significant(&one.candidate, z) && is_worse(one))

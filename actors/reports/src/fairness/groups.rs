@@ -1,4 +1,4 @@
-//! The groups that containers are compared between, and their comparison at equal risk.
+//! Assigns containers to groups and compares the groups' rates, stratified by risk.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,10 +6,10 @@ use std::fmt;
 use crate::facts::{Country, Facts};
 use crate::stats::{PooledRatio, Rate};
 
-/// Risks within a band of this many milli-decibans count as equal: their odds differ by at most 6 %. Selection is a step function
-/// of risk, so wider bands would mistake a difference in risk for a disparity.
+/// Width of a risk band, in milli-decibans. Risks within a band count as equal, as their odds differ by at most 6 %.
+/// Selection is a step function of risk, so wider bands would mistake a difference in risk for a disparity.
 const BAND: i32 = 250;
-/// The earlier visits from which each size of trader begins.
+/// `(minimum previous visits, row ID, label)` for each trader size class.
 const SIZES: [(u32, &str, &str); 4] = [
     (0, "new", "First visit, or not named"),
     (1, "small", "1 to 9 earlier visits"),
@@ -17,12 +17,12 @@ const SIZES: [(u32, &str, &str); 4] = [
     (100, "large", "100 or more earlier visits"),
 ];
 
-/// Containers that have something in common. Each is in one group of each kind.
+/// A comparison group. Every container belongs to exactly one group of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
     /// The origin of the main goods, if it is declared.
     Origin(Option<Country>),
-    /// The size of the trader, from 0 to 3; none if the policy logs no history.
+    /// The trader size class, from 0 to 3. `None` if the policy logs no trader history.
     TraderSize(Option<u8>),
     /// The HS chapter of the main goods, if it is declared.
     Goods(Option<u16>),
@@ -39,7 +39,7 @@ impl Group {
         ]
     }
 
-    /// Its kind, as the id of a section.
+    /// Returns the kind of group, which is also its report section ID.
     pub fn kind(self) -> &'static str {
         match self {
             Self::Origin(_) => "origin",
@@ -48,7 +48,7 @@ impl Group {
         }
     }
 
-    /// Its row id and label among the groups of its kind.
+    /// Returns the group's row ID and label within its section.
     pub(super) fn names(self) -> (String, String) {
         match self {
             Self::Origin(Some(country)) => (country.as_str().to_owned(), country.as_str().to_owned()),
@@ -63,15 +63,17 @@ impl Group {
     }
 }
 
-/// Such as `origin CN`, `trader size small` or `goods 84`.
+/// Formats as, for example, `origin CN`, `trader size small` or `goods 84`.
 impl fmt::Display for Group {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.kind().replace('_', " "), self.names().0)
     }
 }
 
-/// `N` rates for each group in each stratum. A stratum is a band of risk under one policy. A threshold splits its band: scores
-/// that come from a goods code are discrete, so a whole chapter can lie just above it.
+/// `N` rates per group and stratum, keyed by `(policy, risk band, selected by risk)`.
+///
+/// The last component splits a band that contains a selection threshold. Scores derived from goods codes are discrete,
+/// so a whole HS chapter can lie just above the threshold.
 #[derive(Debug)]
 pub(super) struct Strata<const N: usize>(BTreeMap<(u32, i32, bool), Stratum<N>>);
 
@@ -89,7 +91,7 @@ pub(super) struct Contrast {
 }
 
 impl Contrast {
-    /// Adds the containers of other strata.
+    /// Merges in the counts from other strata.
     pub(super) fn merge(&mut self, other: &Self) {
         self.raw.merge(other.raw);
         self.ratio.merge(&other.ratio);
@@ -101,7 +103,7 @@ impl<const N: usize> Strata<N> {
         Self(BTreeMap::new())
     }
 
-    /// Counts a container for each rate that applies to it.
+    /// Adds a container to each rate whose entry in `events` is `Some`.
     pub(super) fn add(&mut self, facts: &Facts, events: [Option<bool>; N]) {
         let policy = facts.selection.map_or(0, |one| one.policy);
         let risk = facts.selection.and_then(|one| one.risk).unwrap_or(facts.manifest_risk);

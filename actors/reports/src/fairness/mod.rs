@@ -1,4 +1,5 @@
-//! The fairness report: selection, false holds, delay and finds by origin, trader size and goods, raw and at equal risk.
+//! The fairness report. Compares selection, false holds, delays and finds by origin, trader size and goods, as raw and
+//! risk-adjusted rates.
 
 mod alarm;
 mod calibration;
@@ -21,11 +22,11 @@ pub use alarm::alarm_commands;
 pub use disparity::{Disparity, ShadowDisparity, Treatment, lasting_disparities, shadow_disparities};
 pub use groups::Group;
 
-/// The default period, and that of the alarm, in days.
+/// Length of the default reporting period and of the alarm window, in days.
 pub const DEFAULT_DAYS: u64 = 28;
-/// A ratio is shown from so many events on, observed or expected.
+/// Minimum number of observed or expected events for a ratio to be shown.
 const RATIO_MIN_EVENTS: u64 = 5;
-/// A chart of more groups cannot be read.
+/// Charts with more groups would be unreadable and are omitted.
 const CHART_ROWS_MAX: usize = 40;
 const RATIO: &str = "The rate of the group over that of all other containers with the same risk score, policy and quarter of the \
                      period (Mantel-Haenszel). 1 is equal treatment. The interval has no width where the score \
@@ -34,21 +35,21 @@ const CALIBRATION: &str = "Finds among the containers that were scanned or selec
                            containers with the same risk score and control. Below 1, the score overrates the group, or scans miss \
                            more in it.";
 
-/// What the report covers.
+/// Parameters of a fairness report.
 #[derive(Debug, Clone)]
 pub struct Request {
     /// The period.
     pub period: Period,
-    /// The reader may see the figures of each officer.
+    /// Whether the caller is allowed to see per-officer statistics.
     pub by_officer: bool,
-    /// Candidate policies with their names, whose holds in shadow are checked.
+    /// Digests and names of the candidate policies whose shadow results should be checked.
     pub candidates: Vec<(Digest, String)>,
 }
 
 /// Computes the report as of `now`.
 ///
 /// # Errors
-/// When the source fails.
+/// Fails if `source` cannot be read.
 pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<Document, Error> {
     let mut officers = Officers::default();
     let analysis = Analysis::of(source, request.period, now, &mut |facts| officers.add(facts))?;
@@ -95,7 +96,7 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
         notes: vec![
             "A container belongs to the period in which it was notified. Exercises and withdrawn pre-arrival notices \
              are left out. Origin and goods are those of the heaviest item. Intervals are 95 % confidence intervals, \
-             each for itself."
+             not adjusted for multiple comparisons."
                 .to_owned(),
             "Raw rates differ wherever risk differs. \"At equal risk\" compares containers with the same logged risk score. A \
              bias within that score shows as too few finds per control. A disparity is not proof of discrimination: a \
@@ -106,7 +107,7 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
     })
 }
 
-/// Every container counts for the selection rate.
+/// Returns the group's size, which equals the denominator of its selection rate.
 fn containers(figures: &Figures) -> u64 {
     figures.contrasts[0].raw.total
 }
@@ -219,9 +220,9 @@ fn disparities(analysis: &Analysis) -> Section {
         Column::new(
             "observed",
             "Observed",
-            "The containers of the group that were treated so.",
+            "The number of containers in the group with this outcome.",
         ),
-        Column::new("expected", "Expected", "Their number at the rates of the others."),
+        Column::new("expected", "Expected", "The number expected at the rates of all other containers."),
         Column::new(
             "quarters",
             "Quarters",

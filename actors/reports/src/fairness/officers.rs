@@ -1,4 +1,4 @@
-//! How often each officer decides otherwise than the system proposed.
+//! Reports how often each officer overrides the system's recommendation.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +56,7 @@ impl Officers {
         }
     }
 
-    /// Without `by_name`, only the total.
+    /// Builds the report section. Includes only the total unless `by_name` is set.
     pub(super) fn section(&self, by_name: bool) -> Section {
         let each = self.each.iter().filter(|_| by_name);
         let rows = each.map(|(name, rulings)| Row::new(name.as_str(), name.as_str(), rulings.cells()));
@@ -94,7 +94,7 @@ impl Officers {
                     "Releases, of the decisions where the system asked for a review.",
                 ),
             ],
-            // No name has a space.
+            // Principal names cannot contain spaces, so this row ID cannot collide with an officer's.
             rows: [Row::new("all officers", "All officers", self.all.cells())]
                 .into_iter()
                 .chain(rows)

@@ -1,4 +1,4 @@
-//! Arrivals by shift: the containers already announced for it, plus a forecast of those that will be announced later.
+//! Forecasts arrivals per shift as the containers already announced plus a prediction of later announcements.
 
 use portcullis_domain::id::Timestamp;
 
@@ -6,16 +6,16 @@ use super::smoothing::{Prediction, predict, rolling, spread};
 use crate::facts::Facts;
 use crate::period::{DAY_MS, Period};
 
-/// Shifts of equal length, numbered so that every time has one.
+/// Maps timestamps to consecutively numbered work shifts of equal length.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Shifts {
-    /// Divides a day.
+    /// Must divide a day evenly.
     length_ms: u64,
-    /// The start of shift 0 is this long before 1970.
+    /// Shift 0 starts this long before the Unix epoch (1970).
     offset_ms: u64,
 }
 
-/// When a container was announced and expected.
+/// A container's announcement time and ready time.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Arrival {
     pub(super) announced_at: Timestamp,
@@ -24,7 +24,7 @@ pub(super) struct Arrival {
     pub(super) rescheduled: Option<(Timestamp, Timestamp)>,
 }
 
-/// Counts by shift, from the first whole shift of the history to the last one to forecast.
+/// Arrival counts per shift, from the first complete shift of the history to the last shift to forecast.
 pub(super) struct Tally {
     shifts: Shifts,
     now: Timestamp,
@@ -32,7 +32,7 @@ pub(super) struct Tally {
     /// The index of the shift in progress.
     current: usize,
     actual: Vec<f64>,
-    /// For the shift in progress and each following one: what was known of every shift equally long before it.
+    /// Counts per forecast lead time. Entry `n` describes each shift as it looked `n` shifts in advance.
     leads: Vec<Lead>,
     earliest: Timestamp,
 }
@@ -41,16 +41,15 @@ pub(super) struct Tally {
 struct Lead {
     known: Vec<f64>,
     late: Vec<f64>,
-    /// How many of the known containers then moved to another shift.
+    /// Number of `known` containers that were later rescheduled to another shift.
     moved: Vec<f64>,
 }
 
-/// The forecast for one shift.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Outlook {
     pub(super) start: Timestamp,
     pub(super) announced: u64,
-    /// Without enough history: the number of past forecasts that could be checked.
+    /// If the history is too short, `Err` holds the number of past forecast errors available.
     pub(super) arrivals: Result<Prediction, usize>,
 }
 
@@ -86,7 +85,7 @@ impl Arrival {
 }
 
 impl Tally {
-    /// For forecasts at the end of `history`, of the shift in progress and `ahead` more.
+    /// Creates a tally for forecasting the current shift and the next `ahead` shifts, as of the end of `history`.
     pub(super) fn new(shifts: Shifts, history: Period, ahead: usize) -> Self {
         let first = shifts.of(history.until).min(shifts.of(history.from) + 1);
         let current = (shifts.of(history.until) - first) as usize;
@@ -122,7 +121,7 @@ impl Tally {
         }
         let (now, current, length) = (self.now.0, self.current, self.shifts.length_ms);
         for (ahead, lead) in self.leads.iter_mut().enumerate() {
-            // The time that is as long before shift `index` as now is before the target.
+            // The time at which shift `index` would have been forecast with the same lead time.
             let cutoff = |index: usize| {
                 let back = (current + ahead).saturating_sub(index) as u64;
                 Timestamp(now.saturating_sub(back * length))
@@ -140,18 +139,19 @@ impl Tally {
         }
     }
 
-    /// The arrivals of the last `count` complete shifts, oldest first, each with its start.
+    /// Returns the start time and arrival count of the last `count` complete shifts, oldest first.
     pub(super) fn latest(&self, count: usize) -> impl Iterator<Item = (Timestamp, u64)> {
         let indices = self.in_service().max(self.current.saturating_sub(count))..self.current;
         indices.map(|index| (self.shifts.start(self.first + index as u64), self.actual[index] as u64))
     }
 
-    /// The first whole shift after the first announcement. Earlier ones are unknown, not empty.
+    /// Returns the index of the first complete shift after the first announcement. Earlier shifts have no data, as
+    /// opposed to zero arrivals.
     fn in_service(&self) -> usize {
         self.index(self.earliest).map_or(0, |index| index + 1).min(self.current)
     }
 
-    /// The forecast for the shift `ahead` of the one in progress.
+    /// Forecasts the shift that is `ahead` shifts after the current one.
     pub(super) fn outlook(&self, ahead: usize) -> Outlook {
         let (start, target) = (self.in_service(), self.current + ahead);
         let Lead { known, late, moved } = &self.leads[ahead];
@@ -161,7 +161,7 @@ impl Tally {
         let slipping = sum(moved) / sum(known).max(1.0);
         let forecast = |index: usize| {
             let to_come = to_come[index - start]?;
-            // A late vessel takes containers out of its shift and adds them to the next.
+            // A delayed vessel moves containers from one shift to the next.
             let movable = known[index] + index.checked_sub(1).map_or(0.0, |before| known[before]);
             Some((known[index] + to_come, spread(to_come) + slipping * movable))
         };

@@ -1,4 +1,4 @@
-//! Out-of-sample accuracy of the forecasts, and the power and false alarms of the search for rising find rates.
+//! Measures out-of-sample forecast accuracy, and the power and false alarm rate of find rate trend detection.
 
 use portcullis_domain::id::Timestamp;
 
@@ -10,12 +10,12 @@ use super::{HISTORY_DAYS, Settings};
 use crate::facts::Facts;
 use crate::period::{HOUR_MS, Period};
 
-/// The shifts ahead at which [`by_shift`] measures. Each forecast is made an hour before the next shift starts.
+/// Forecast horizons evaluated by [`by_shift`], in shifts. Each forecast is made an hour before the next shift starts.
 pub const SHIFTS_AHEAD: [usize; 3] = [1, 3, 9];
-/// The weeks of each simulated port that are forecast, after eight weeks of history.
+/// Length of the test period in each simulated port. It follows eight weeks of history.
 const TEST_WEEKS: u32 = 4;
 
-/// The errors of forecasts, each made without its actual value or any later one.
+/// Accumulated errors of forecasts that each used only earlier data.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Accuracy {
     /// The number of forecasts.
@@ -28,12 +28,12 @@ pub struct Accuracy {
     width: f64,
 }
 
-/// What the search reported in simulated months.
+/// Trend detection results over simulated months.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Detection {
-    /// The months in which a reported pattern covers most containers of the injected route.
+    /// Number of months in which a reported pattern covers most containers on the injected route.
     pub found: u64,
-    /// The months in which anything else was reported.
+    /// Number of months in which an unrelated pattern was reported.
     pub false_alarms: u64,
 }
 
@@ -53,36 +53,37 @@ impl Accuracy {
         sum / self.actual.max(1.0)
     }
 
-    /// The sum of absolute errors over the sum of actual values.
+    /// Returns the weighted absolute percentage error (WAPE): the sum of absolute errors divided by the sum of actual
+    /// values.
     pub fn wape(&self) -> f64 {
         self.share(self.error)
     }
 
-    /// The same for the value one season earlier.
+    /// Returns the WAPE of a baseline that repeats the value from one season earlier.
     pub fn naive_wape(&self) -> f64 {
         self.share(self.naive_error)
     }
 
-    /// The same for the announced containers alone.
+    /// Returns the WAPE of a baseline that counts only announced containers.
     pub fn announced_wape(&self) -> f64 {
         self.share(self.announced_error)
     }
 
-    /// The share of actual values inside their 95 % interval.
+    /// Returns the share of actual values inside their 95 % prediction interval.
     pub fn coverage(&self) -> f64 {
         self.covered as f64 / self.forecasts.max(1) as f64
     }
 
-    /// The sum of the intervals' widths over the sum of actual values.
+    /// Returns the sum of interval widths divided by the sum of actual values.
     pub fn width(&self) -> f64 {
         self.share(self.width)
     }
 }
 
-/// Forecasts each of the last `months` of each monthly series, one month ahead.
+/// Evaluates one-month-ahead forecasts on the last `months` values of each monthly series.
 ///
 /// # Errors
-/// The index of a series whose history before these months is too short.
+/// Fails with the index of the first series whose history is too short.
 pub fn by_month(series: &[Vec<f64>], months: usize) -> Result<Accuracy, usize> {
     let mut accuracy = Accuracy::default();
     for (index, values) in series.iter().enumerate() {
@@ -94,7 +95,7 @@ pub fn by_month(series: &[Vec<f64>], months: usize) -> Result<Accuracy, usize> {
     Ok(accuracy)
 }
 
-/// Forecasts every shift of four weeks in one simulated port for each seed, at each of [`SHIFTS_AHEAD`].
+/// Simulates one port per seed, and evaluates four weeks of shift forecasts at each horizon in [`SHIFTS_AHEAD`].
 pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     let (shifts, mut accuracy) = (Settings::default().shifts(), [Accuracy::default(); 3]);
     let (week, history_weeks) = (shifts.per_week() as u64, HISTORY_DAYS / 7);
@@ -126,7 +127,8 @@ pub fn by_shift(seeds: impl Iterator<Item = u64>) -> [Accuracy; 3] {
     accuracy
 }
 
-/// Searches one simulated month for each seed. In its last ten days, the share `injected` of one route's containers is smuggling.
+/// Runs trend detection on one simulated month per seed. In the last ten days, smuggling is added to the share
+/// `injected` of one route's containers.
 pub fn routes(seeds: impl Iterator<Item = u64>, injected: f64) -> Detection {
     let mut detection = Detection::default();
     for seed in seeds {

@@ -1,4 +1,5 @@
-//! The forecast report: arrivals, lanes and officers for the next shifts, and goods and routes whose find rate is rising.
+//! The forecast report. Predicts arrivals and the lanes and officers needed for upcoming shifts, and detects goods and
+//! routes with a rising find rate.
 
 mod arrivals;
 pub mod evaluation;
@@ -21,37 +22,38 @@ use crate::source::{Error, Source};
 
 /// The default length of the history, in days.
 pub const HISTORY_DAYS: u64 = 56;
-/// The longest history, in days.
+/// The maximum length of the history, in days.
 pub const HISTORY_DAYS_MAX: u64 = 731;
-/// The most shifts after the one in progress.
+/// Maximum number of shifts to forecast after the current one.
 pub const SHIFTS_MAX: u32 = 21;
 const SHIFTS_DEFAULT: u32 = 6;
-/// Announcements from this long before the history are read too, because their containers may arrive in it.
+/// Announcements made up to this long before the history starts are also read, because their containers may arrive
+/// during it.
 const NOTICE_MS: u64 = 14 * DAY_MS;
 
-/// How the port works.
+/// The forecast horizon, and the port's shift schedule and staffing assumptions.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Settings {
-    /// The number of shifts after the one in progress; 0 for the default.
+    /// Number of shifts to forecast after the current one, or 0 for the default.
     pub shifts: u32,
-    /// The length of a shift. It divides a day.
+    /// Shift length in hours. Must divide 24.
     pub shift_hours: u32,
-    /// The start of one shift, in milliseconds after midnight UTC.
+    /// Start time of any one shift, in milliseconds after midnight UTC.
     pub first_shift_ms: u64,
-    /// An officer's time for a container that is under review or held.
+    /// Officer time per reviewed or held container.
     pub review_minutes: f64,
-    /// An officer's time for an examination whose record has no duration.
+    /// Officer time assumed for an examination with no recorded duration.
     pub examination_minutes: f64,
-    /// The share of a shift that a lane or an officer is planned to be busy, above 0 and up to 1.
+    /// Target utilisation of lanes and officers during a shift, in (0, 1].
     pub utilisation: f64,
 }
 
-/// The work that past arrivals have caused.
+/// Total lane and officer time spent on past arrivals.
 #[derive(Debug, Default)]
 struct Workload {
     containers: u64,
     lane_minutes: f64,
-    /// Passes that are known only from files, which do not say how long they took.
+    /// Number of passes imported from scanner files, which record no duration.
     untimed_passes: u64,
     officer_minutes: f64,
 }
@@ -76,7 +78,7 @@ impl Settings {
         } else if !24_u32.is_multiple_of(self.shift_hours) {
             Err(Error::request("shift_hours", "it must divide 24"))
         } else if !(1..=HISTORY_DAYS_MAX * DAY_MS).contains(&history.millis()) {
-            let why = format!("the history must be longer than nothing and at most {HISTORY_DAYS_MAX} days");
+            let why = format!("the history must be non-empty and at most {HISTORY_DAYS_MAX} days");
             Err(Error::request("since_ms", why))
         } else {
             Ok(())
@@ -89,7 +91,7 @@ impl Settings {
 }
 
 impl Workload {
-    /// Counts a container whose work is done or at least known: it is decided or examined.
+    /// Adds a container's workload, which is known only once it has been decided or examined.
     fn add(&mut self, row: &Facts, settings: &Settings) {
         if !row.is_decided() && row.examination.is_none() {
             return;
@@ -109,10 +111,11 @@ impl Workload {
     }
 }
 
-/// Forecasts from the end of `history`, which must not be in the future.
+/// Builds the forecast as of the end of `history`, which must not be in the future.
 ///
 /// # Errors
-/// [`Error::Request`] for too many shifts or too long a history, and the errors of the source.
+/// Fails with [`Error::Request`] if the shift count, shift length or history length is invalid. Also fails if `source`
+/// cannot be read.
 pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Result<Document, Error> {
     settings.check(history)?;
     let ahead = match settings.shifts {
@@ -160,7 +163,7 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
     })
 }
 
-/// Each rise with the number of containers that its pattern matched in the last seven days.
+/// Pairs each rise with the number of containers that matched its pattern in the last seven days.
 fn with_matches(source: &dyn Source, now: Timestamp, rises: Vec<Rise>) -> Result<Vec<(Rise, u64)>, Error> {
     let mut counted: Vec<_> = rises.into_iter().map(|rise| (rise, 0)).collect();
     if !counted.is_empty() {

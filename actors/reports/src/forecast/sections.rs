@@ -33,7 +33,7 @@ fn shift_row(start: Timestamp, cells: Vec<Cell>) -> Row {
     Row::new(format!("{}Z", time.replace(' ', "T")), time, cells)
 }
 
-/// The forecast times `factor`, each figure rounded by its function: lower bound, value, upper bound.
+/// Multiplies the forecast by `factor`. The three functions round the lower bound, point value and upper bound.
 fn scaled(outlook: &Outlook, factor: f64, [low, value, high]: [fn(f64) -> f64; 3]) -> Cell {
     match outlook.arrivals {
         Ok(one) => Cell::Measure(Measure {
@@ -127,7 +127,7 @@ pub(super) fn resources(outlooks: &[Outlook], workload: &Workload, settings: &Se
     }
 }
 
-/// The exact test holds for any size, so the counts are shown even where they are small.
+/// Shows the rate even for small counts, because the exact test is valid for any sample size.
 fn rate(rate: Rate) -> Cell {
     Cell::Measure(Measure {
         interval: Some(rate.interval()),

@@ -1,4 +1,4 @@
-//! Simulated vessel calls and a simulated month of inspections, whose truth is known.
+//! Simulates vessel calls and a month of inspections with known ground truth.
 
 use libm::{cos, exp, log, sqrt};
 use portcullis_domain::evidence::ThreatFamily;
@@ -13,7 +13,7 @@ use crate::period::{DAY_MS, HOUR_MS, Period};
 
 /// Monday, 5 January 2026.
 pub(super) const START: Timestamp = Timestamp(20_458 * DAY_MS);
-/// The month of [`inspections`].
+/// The period simulated by [`inspections`].
 pub(super) const MONTH: Period = Period {
     from: START,
     until: Timestamp(START.0 + 30 * DAY_MS),
@@ -45,19 +45,19 @@ impl Dice {
         -mean * log(1.0 - self.uniform())
     }
 
-    /// With median 1, by the Box-Muller transform.
+    /// Samples a log-normal value with median 1, using the Box-Muller transform.
     fn log_normal(&mut self, sigma: f64) -> f64 {
         exp(sigma * sqrt(self.exponential(2.0)) * cos(std::f64::consts::TAU * self.uniform()))
     }
 
-    /// A rank below `count`, with a probability that falls like Zipf's.
+    /// Samples a rank below `count` from an approximate Zipf distribution.
     fn rank(&mut self, count: usize) -> usize {
         (exp(self.uniform() * log(count as f64 + 1.0)) as usize - 1).min(count - 1)
     }
 }
 
 impl Arrival {
-    /// Without an amendment that is still to come.
+    /// Returns the arrival as it was known at `now`, ignoring any later amendment.
     pub(super) fn as_of(self, now: Timestamp) -> Self {
         match self.rescheduled {
             Some((ready_at, amended_at)) if amended_at >= now => Self {
@@ -74,8 +74,8 @@ fn at(hours: f64) -> Timestamp {
     Timestamp((START.0 as f64 + hours * HOUR_MS as f64) as u64)
 }
 
-/// Eight weekly liner services and a truck gate, in the order of announcement.
-/// docs/contributing/evaluation.md lists the assumptions.
+/// Simulates arrivals from eight weekly liner services and a truck gate, sorted by announcement time. See
+/// docs/contributing/evaluation.md for the assumptions.
 pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
     let (mut dice, mut arrivals) = (Dice(ChaCha8Rng::seed_from_u64(seed)), Vec::new());
     let services = [(); 8].map(|()| (dice.between(0.0, 168.0), dice.between(100.0, 400.0)));
@@ -86,7 +86,8 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
             if dice.chance(0.08) {
                 continue;
             }
-            // One delay is known when the manifest is filed, and a second only six hours before the berth.
+            // The first delay is known when the manifest is filed. The second is announced only six hours before
+            // berthing.
             let expected = week + slot + dice.exponential(6.0);
             let berth = expected + if dice.chance(0.4) { dice.exponential(6.0) } else { 0.0 };
             let filed = expected - dice.between(24.0, 96.0);
@@ -100,7 +101,7 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
                 });
             }
         }
-        // Trucks come unannounced, from 06:00 to 22:00 on six days.
+        // Trucks arrive unannounced from 06:00 to 22:00, six days a week.
         for day in (0..6).map(|day| week + 24.0 * f64::from(day)) {
             let (gap, mut hour) = (0.1 / (demand * dice.log_normal(0.1)), 6.0);
             while hour < 22.0 {
@@ -117,10 +118,11 @@ pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
     arrivals
 }
 
-/// The 12,000 scanned containers of [`MONTH`]. Find rates differ between goods and between countries, and stay constant.
+/// Simulates 12,000 scanned containers over [`MONTH`]. Baseline find rates vary by goods and country, but not over
+/// time.
 ///
-/// From day 20 on, the inspections of one risky combination triple, which is no rise of its rate. Also from then on, this share of
-/// the containers on [`ROUTE`] carries narcotics.
+/// Two things change on day 20. The volume of one high-risk combination triples while its find rate stays constant, and
+/// an additional share `injected` of the containers on [`ROUTE`] starts to carry narcotics.
 pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
     const COUNT: u64 = 12_000;
     let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed));
@@ -129,7 +131,7 @@ pub(super) fn inspections(seed: u64, injected: f64) -> Vec<Facts> {
         .collect();
     let risks = COUNTRIES.map(|_| dice.log_normal(0.6));
     let (Ok(terminal), Ok(source)) = ("north".parse(), "simulation".parse()) else {
-        unreachable!("both are labels")
+        unreachable!("both IDs are valid")
     };
     let blank = Facts::new(InspectionNo(0), START, terminal, source);
     let rows = (0..COUNT).map(|no| {

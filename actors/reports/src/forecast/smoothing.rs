@@ -1,18 +1,19 @@
-//! Forecasts of a seasonal series of counts: a weighted mean of Holt-Winters models, with conformal prediction intervals.
+//! Forecasts a seasonal count series with a weighted ensemble of Holt-Winters models and conformal prediction
+//! intervals.
 
 use libm::{ceil, sqrt};
 
-/// The smoothing weights of the level, and of the seasonal indices. Each pair is one model.
+/// Smoothing factors for the level and the seasonal indices. The ensemble has one model per combination.
 const LEVEL_WEIGHTS: [f64; 5] = [0.01, 0.05, 0.2, 0.4, 0.7];
 const SEASON_WEIGHTS: [f64; 2] = [0.1, 0.3];
-/// A model's weight is its discounted absolute error to the power of minus this.
+/// A model's ensemble weight is proportional to `(discounted absolute error + 1)^-SHARPNESS`.
 const SHARPNESS: i32 = 20;
 const DISCOUNT: f64 = 0.98;
 /// Keeps the level positive through a run of zeros.
 const LEVEL_MIN: f64 = 1e-3;
-/// The fewest past errors that give a 95 % interval.
+/// Minimum number of past errors needed for a 95 % interval.
 pub(super) const ERRORS_MIN: usize = 20;
-/// An interval uses at most this many of the latest errors.
+/// Maximum number of recent errors used for an interval.
 const ERRORS_MAX: usize = 200;
 
 /// Multiplicative Holt-Winters without trend, in error-correction form so that a season may contain zeros.
@@ -20,7 +21,7 @@ struct Model {
     level_weight: f64,
     season_weight: f64,
     level: f64,
-    /// Their mean is 1.
+    /// Seasonal indices, normalised to a mean of 1.
     indices: Vec<f64>,
     error: f64,
 }
@@ -42,7 +43,7 @@ impl Model {
     fn observe(&mut self, at: usize, value: f64) {
         let season = self.indices.len();
         self.level = (self.level + self.level_weight * (value - self.forecast(at))).max(LEVEL_MIN);
-        // In the first seasons an index is the plain mean of its observations.
+        // During the first few seasons, each index is the unweighted mean of its observations.
         let weight = self.season_weight.max(1.0 / (at / season + 1) as f64);
         let index = &mut self.indices[at % season];
         *index += weight * (value / self.level - *index);
@@ -54,8 +55,8 @@ impl Model {
     }
 }
 
-/// For each position up to `ahead` past the end, its forecast from the values up to `ahead` positions before it.
-/// The first season only initialises the models, so early positions have none.
+/// Returns `values.len() + ahead` rolling forecasts, where entry `i` uses only `values[..=i - ahead]`. Early entries
+/// are `None`, because the first season is needed to initialise the models.
 pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option<f64>> {
     let mut forecasts = vec![None; values.len() + ahead];
     let Some(first) = values.get(..season) else {
@@ -89,12 +90,13 @@ pub(super) fn rolling(values: &[f64], season: usize, ahead: usize) -> Vec<Option
     forecasts
 }
 
-/// How the error of a forecast grows with its size: Poisson noise, and an uncertain level.
+/// Returns the expected error scale of a forecast: Poisson noise plus uncertainty in the level.
 pub(super) fn spread(forecast: f64) -> f64 {
     sqrt(forecast + 1.0) + 0.05 * forecast
 }
 
-/// The conformal interval (Lei et al., 2018): `errors` are past absolute errors, each divided by its own spread, oldest first.
+/// Adds a conformal prediction interval (Lei et al., 2018) to `value`. `errors` are past absolute errors, each divided
+/// by its own spread, oldest first.
 pub(super) fn predict(value: f64, spread: f64, errors: &[f64]) -> Option<Prediction> {
     if errors.len() < ERRORS_MIN {
         return None;
@@ -107,7 +109,8 @@ pub(super) fn predict(value: f64, spread: f64, errors: &[f64]) -> Option<Predict
     Some(Prediction { value, interval })
 }
 
-/// The next value of a series with this many values in a season; none with too short a history. Leading zeros are left out.
+/// Forecasts the next value of a series with period `season`, ignoring leading zeros. Returns `None` if the history is
+/// too short.
 pub fn next_value(values: &[f64], season: usize) -> Option<Prediction> {
     let values = &values[values.iter().position(|value| *value > 0.0)?..];
     let forecasts = rolling(values, season.max(1), 1);

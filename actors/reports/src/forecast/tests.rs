@@ -45,7 +45,8 @@ fn an_announced_vessel_adds_to_its_shift_and_to_the_lanes_and_officers_needed() 
     let (arrivals, resources) = (rows(&document, "arrivals"), rows(&document, "resources"));
     assert_eq!((arrivals.len(), arrivals[2].title.as_str()), (7, "2026-02-04 14:00"));
     assert_eq!(arrivals[2].cells[0], Cell::Count(899));
-    // The gate brings 400 containers a day, each with three lane minutes; a lane works 384 minutes of a shift.
+    // 400 containers a day arrive by truck, each needing three lane minutes. A lane's capacity is 384 minutes per
+    // shift.
     assert!((value(&arrivals[1].cells[1]) - 133.0).abs() <= 1.0, "{arrivals:?}");
     assert!((value(&arrivals[2].cells[1]) - 1032.0).abs() <= 1.0, "{arrivals:?}");
     assert_eq!([1, 2].map(|shift| value(&resources[shift].cells[0])), [2.0, 9.0]);
@@ -121,7 +122,7 @@ fn the_exact_test_gives_the_probability_of_fishers_tea_tasting() {
 fn an_injected_route_is_found_and_months_without_one_raise_nothing() {
     let with = routes(0..20, 0.5);
     assert!(with.found >= 19 && with.false_alarms <= 1, "{with:?}");
-    // The bound is 1 % of the months.
+    // At most 1 % of months should have a false alarm.
     let without = routes(0..200, 0.0);
     assert!(without.false_alarms <= 2, "{without:?}");
 }

@@ -1,7 +1,8 @@
-//! Combinations of goods and route whose find rate has risen.
+//! Detects combinations of goods and route whose find rate has risen.
 //!
-//! Each combination and window gets Fisher's exact test, one-sided, of the window against the time before it. Tarone's method
-//! (Biometrics 46, 1990) bounds the family-wise error: it is Bonferroni's over the tests that are large enough to be significant.
+//! For each combination and recent window, a one-sided Fisher's exact test compares the window with the preceding
+//! history. Tarone's method (Biometrics 46, 1990) bounds the family-wise error rate by applying a Bonferroni correction
+//! over only the tests with enough data to reach significance.
 
 use std::collections::BTreeMap;
 
@@ -12,22 +13,23 @@ use crate::facts::{Country, Facts};
 use crate::period::DAY_MS;
 use crate::stats::Rate;
 
-/// The most probability that a report without any real rise shows one.
+/// Upper bound on the probability of reporting a rise when there is none.
 pub(super) const FAMILY_ERROR: f64 = 0.01;
-/// The recent windows, in days. The longest must fit the bits of [`Counts::find_days`].
+/// Lengths of the recent windows. The longest must fit in the [`Counts::find_days`] bitmask.
 pub(super) const WINDOWS: [u64; 3] = [7, 14, 28];
-/// One consignment in several containers is one case, so the finds must be spread over this many days.
+/// Minimum number of distinct days with a find, so that a single multi-container consignment does not look like a
+/// trend.
 pub(super) const FIND_DAYS_MIN: u32 = 3;
 const RISES_MAX: usize = 10;
 
-/// A kind of goods, by the start of its HS code.
+/// A goods category, identified by an HS code prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Goods {
     Heading(u16),
     Chapter(u16),
 }
 
-/// Goods on a route. A country that is absent may be any.
+/// A goods category on a route. `None` matches any country.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Pattern {
     goods: Goods,
@@ -42,30 +44,30 @@ type Declared = (u16, Option<Country>, Option<Country>);
 struct Counts {
     all: Rate,
     recent: [Rate; WINDOWS.len()],
-    /// Bit `n`: there was a find in a container announced `n` days ago.
+    /// Bit `n` is set if there was a find in a container announced `n` days ago.
     find_days: u32,
 }
 
-/// Finds among the scanned or examined containers, by what they declare.
+/// Find counts for scanned or examined containers, grouped by declared goods and route.
 pub(super) struct Trends {
     now: Timestamp,
     cells: BTreeMap<Declared, Counts>,
     pub(super) overall: Rate,
 }
 
-/// A significant rise.
+/// A statistically significant increase in a find rate.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Rise {
     pub(super) pattern: Pattern,
     pub(super) days: u64,
     pub(super) recent: Rate,
     pub(super) before: Rate,
-    /// After the correction.
+    /// The p-value, corrected for multiple testing.
     pub(super) p: f64,
 }
 
 impl Pattern {
-    /// Every pattern that covers a declaration.
+    /// Returns every pattern that matches a declaration.
     fn covering((heading, origin, dispatch): Declared) -> impl Iterator<Item = Self> {
         let both = origin.and(dispatch).map(|_| (origin, dispatch));
         let routes = [origin.map(|_| (origin, None)), dispatch.map(|_| (None, dispatch)), both];
@@ -96,7 +98,7 @@ impl Pattern {
         }
     }
 
-    /// A name for its rule, such as `hs0803-from-ec-via-co`.
+    /// Returns a name for the proposed targeting rule, such as `hs0803-from-ec-via-co`.
     pub(super) fn name(self) -> String {
         let (origin, dispatch) = (worded("-from-", self.origin, ""), worded("-via-", self.dispatch, ""));
         format!("hs{}{origin}{dispatch}", self.code()).to_ascii_lowercase()
@@ -111,7 +113,7 @@ impl Pattern {
         )
     }
 
-    /// The condition of a targeting rule. It has only digits and capital letters from the declarations.
+    /// Returns the targeting rule's condition. Only digits and uppercase letters are interpolated from declarations.
     pub(super) fn condition(self) -> String {
         let origin = worded(" && g.origin == '", self.origin, "'");
         let dispatch = worded(" && container.dispatch_country == '", self.dispatch, "'");
@@ -151,8 +153,9 @@ impl Trends {
         }
     }
 
-    /// The rises, strongest first, and the number of tests that they are corrected for. The containers of one rise are taken out
-    /// before the next is sought, so that a route is not reported again under a wider or narrower description.
+    /// Returns the rises, most significant first, and the number of tests used in the correction. Each rise's
+    /// containers are removed before searching for the next, so that a route is not reported again under a broader or
+    /// narrower pattern.
     pub(super) fn rises(mut self) -> (Vec<Rise>, usize) {
         let mut least: Vec<f64> = self
             .tests()
@@ -178,7 +181,8 @@ impl Trends {
         (rises, tests)
     }
 
-    /// Every pattern and window that could show a rise, without its p-value, and the number of its days with a find.
+    /// Returns a candidate rise for each testable pattern and window, with its number of days with a find. The p-values
+    /// are not yet computed.
     fn tests(&self) -> impl Iterator<Item = (Rise, u32)> + use<> {
         let mut patterns = BTreeMap::<Pattern, Counts>::new();
         for (declared, counts) in &self.cells {
@@ -207,7 +211,7 @@ impl Trends {
     }
 }
 
-/// The probability that `recent` has `events` of all finds, if both periods have the same rate.
+/// Returns the probability that exactly `events` of the finds fall in `recent`, if both periods have the same rate.
 fn hypergeometric(recent: Rate, before: Rate, events: u64) -> f64 {
     let choose = |n: u64, k: u64| lgamma((n + 1) as f64) - lgamma((k + 1) as f64) - lgamma((n - k + 1) as f64);
     let finds = recent.events + before.events;
@@ -219,13 +223,13 @@ fn most_events(recent: Rate, before: Rate) -> u64 {
     recent.total.min(recent.events + before.events)
 }
 
-/// The one-sided p-value of Fisher's exact test.
+/// Returns the one-sided p-value of Fisher's exact test.
 pub(super) fn fisher(recent: Rate, before: Rate) -> f64 {
     let tail = (recent.events..=most_events(recent, before)).map(|events| hypergeometric(recent, before, events));
     tail.sum::<f64>().min(1.0)
 }
 
-/// The smallest p-value that these margins allow.
+/// Returns the smallest p-value attainable with these marginal totals.
 fn least_p(recent: Rate, before: Rate) -> f64 {
     hypergeometric(recent, before, most_events(recent, before))
 }

@@ -1,4 +1,4 @@
-//! What screening cost, at the port's own rates.
+//! Computes screening costs from the port's configured rates.
 
 use portcullis_domain::evidence::Modality;
 
@@ -7,25 +7,25 @@ use crate::document::{Cell, Measure, Unit};
 use crate::period::HOUR_MS;
 use crate::stats::{enough, poisson_interval};
 
-/// With fewer finds, the cost of one is mostly chance.
+/// With fewer finds, the cost per find is too noisy to report.
 const MIN_FINDS: u64 = 5;
 
 /// The port's cost rates.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct CostRates {
-    /// The ISO 4217 code of all amounts.
+    /// The ISO 4217 currency code of all amounts.
     pub currency: String,
-    /// An hour of an open lane.
+    /// Cost per hour that a lane is open.
     pub lane_hour: f64,
-    /// What a kind of sensor adds to that.
+    /// Additional cost per lane hour for each installed modality.
     pub sensor_hours: Vec<(Modality, f64)>,
-    /// A scanned container.
+    /// Cost per scanned container.
     pub scan: f64,
-    /// An officer's ruling.
+    /// Cost per officer ruling.
     pub ruling: f64,
-    /// An examined container.
+    /// Fixed cost per examined container.
     pub examination: f64,
-    /// An hour of an examination's recorded duration.
+    /// Cost per hour of recorded examination time.
     pub examination_hour: f64,
 }
 
@@ -64,7 +64,7 @@ impl CostRates {
     }
 }
 
-/// The interval takes the cost as given and the count as Poisson.
+/// Returns `cost / count`. The interval treats the cost as fixed and the count as Poisson-distributed.
 fn per(cost: f64, count: u64, need: u64) -> Cell {
     enough(count, need, || {
         let (few, many) = poisson_interval(count);

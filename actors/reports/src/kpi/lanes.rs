@@ -1,4 +1,4 @@
-//! How long each lane was open and running, and with which sensors.
+//! Reconstructs each lane's open time, availability and sensors from the decision log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,22 +15,22 @@ use crate::stats::{Rate, TAIL, student_upper};
 
 pub(super) type Lanes = BTreeMap<LaneId, LaneHistory>;
 
-/// A lane in a period.
+/// A lane's open time and availability during a period.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LaneHistory {
-    /// Each set of sensors that it had, with the milliseconds that it was open with them.
+    /// Open time in milliseconds for each sensor configuration.
     pub(super) open_ms: BTreeMap<Vec<Modality>, u64>,
-    /// For each day, the milliseconds that it was available, of those that it existed.
+    /// Per day, the milliseconds that the lane was available, out of the milliseconds that it existed.
     days: BTreeMap<u64, Rate>,
-    /// It had a scanner without a declared kind, so it may have had more sensors.
+    /// Whether any installed scanner had no declared kind, in which case the sensor sets may be incomplete.
     has_undeclared_sensors: bool,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// None while it is not defined.
+    /// `None` while the lane is not defined.
     sensors: Option<Vec<Modality>>,
-    /// The declared sensors of its installed scanners.
+    /// The declared sensors of each installed scanner.
     scanners: BTreeMap<DeviceId, Vec<Modality>>,
     open: bool,
     node: Option<NodeId>,
@@ -39,7 +39,7 @@ struct State {
 }
 
 impl LaneHistory {
-    /// Whether it had any of these sensors; none if that changed, or is unknown.
+    /// Returns whether the lane had any of `sensors`, or `None` if that is unknown or changed during the period.
     pub(super) fn has_any(&self, sensors: &[Modality]) -> Option<bool> {
         let mut each = self
             .open_ms
@@ -51,7 +51,7 @@ impl LaneHistory {
 }
 
 impl State {
-    /// Accounts for the time up to `at`.
+    /// Adds the time between the last update and `at` to the history.
     fn advance(&mut self, at: Timestamp, period: Period) {
         let (mut from, until) = (self.since.max(period.from).0, at.min(period.until).0);
         self.since = self.since.max(at);
@@ -74,7 +74,7 @@ impl State {
     }
 }
 
-/// The lanes that existed in a period, and the time of the first log entry.
+/// Returns the lanes that existed during `period`, and the time of the first log entry.
 pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Result<(Lanes, Timestamp), Error> {
     let (mut lanes, mut founded) = (BTreeMap::<LaneId, State>::new(), None);
     source.events(period.until, &mut |_, leaf| {
@@ -117,7 +117,7 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
                 node,
                 ..
             } => return change(lane, &|lane| lane.node = Some(*node)),
-            // A new process has none of the actors of the former one.
+            // A restarted node loses its actors, so `NodeUp` also clears placements.
             Event::NodeUp { node, .. } | Event::NodeDown { node, .. } => Some(*node),
             Event::Restored { .. } => None,
             _ => return,
@@ -134,8 +134,8 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
     Ok((ended.collect(), founded.unwrap_or(period.from)))
 }
 
-/// The share of time that lanes were available, counted in seconds. The interval treats days as the observations of a ratio
-/// estimator, so it takes two.
+/// Returns the share of time that the lanes were available, with counts in seconds. The confidence interval uses a
+/// ratio estimator with one observation per day, so it needs at least two days.
 pub(super) fn availability<'a>(lanes: impl IntoIterator<Item = &'a LaneHistory>) -> Cell {
     let (mut days, mut all) = (BTreeMap::<u64, Rate>::new(), Rate::default());
     for (day, time) in lanes.into_iter().flat_map(|lane| &lane.days) {

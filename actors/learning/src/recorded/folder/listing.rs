@@ -1,4 +1,4 @@
-//! The files below a directory, by what they contain.
+//! Lists a directory recursively and classifies its files by content.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -14,14 +14,13 @@ use portcullis_scans::record::{Mapping, RECORD_BYTES_MAX, Record, RecordError};
 use super::FolderError;
 use crate::recorded::Unreadable;
 
-/// The most files of a folder.
+/// Maximum number of files in a directory tree.
 pub const FILES_MAX: usize = 500_000;
-/// At the top of the folder, for records of a layout that is not built in.
+/// Optional file in the root directory that describes a custom scanner record layout.
 const MAPPING: &str = "mapping.toml";
-/// Bytes that tell the type of a file whose extension does not.
+/// Length of the prefix read to detect a file's type when its extension is not recognised.
 const HEAD: u64 = 16 << 10;
 
-/// What a file is used as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Content {
     Scan,
@@ -32,13 +31,13 @@ pub(super) enum Content {
     Text,
 }
 
-/// The files of a folder that are of use. Hidden ones are left out.
+/// The relevant files in a directory tree, excluding hidden files.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
-    /// Paths from the folder, sorted.
+    /// Sorted paths, relative to the root.
     files: Vec<(String, Content)>,
     pub(super) unreadable: Vec<Unreadable>,
-    /// For each image or portal record that a scanner's record names, the key of its container.
+    /// Maps each image or portal record referenced by a scanner record to its container key.
     pub(super) containers: BTreeMap<String, String>,
 }
 
@@ -47,7 +46,7 @@ impl Listing {
         let mut listing = Self::default();
         let (mut waiting, mut visited, mut seen) = (vec![(root.to_owned(), String::new())], BTreeSet::new(), 0);
         while let Some((directory, prefix)) = waiting.pop() {
-            // Links may lead back up.
+            // Guard against symlink cycles.
             if !visited.insert(fs::canonicalize(&directory).unwrap_or_else(|_| directory.clone())) {
                 continue;
             }
@@ -79,7 +78,8 @@ impl Listing {
         Ok(listing)
     }
 
-    /// Keeps of the files that a scanner's record names only its first image and its portal records: the others are photos or backgrounds.
+    /// Links the first image and the portal records of each scanner record to its container. The other referenced files
+    /// are photos or backgrounds, and are removed from the listing.
     fn follow_records(&mut self, root: &Path) -> Result<(), FolderError> {
         let path = root.join(MAPPING);
         let mapping = path.exists().then(|| {
@@ -97,7 +97,7 @@ impl Listing {
                 .and_then(|one| one.take(RECORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
             let record = match read.map(|_| Record::read(&bytes, mapping.as_ref())) {
                 Ok(Ok(record)) => record,
-                // Such files need not be records at all.
+                // The file may be unrelated XML or JSON.
                 Ok(Err(RecordError::UnknownLayout | RecordError::TooLarge)) => continue,
                 Ok(Err(why)) => {
                     self.refuse(file, why.to_string());
@@ -108,7 +108,7 @@ impl Listing {
                     continue;
                 }
             };
-            // No one declaration fits an image of two containers.
+            // An image of two containers matches no single declaration, so use the record's path as its key.
             let key = match &record.containers[..] {
                 [only] => EquipmentId::new(only).map_or_else(|_| file.clone(), |number| number.to_string()),
                 _ => file.clone(),
@@ -161,9 +161,10 @@ impl Listing {
     }
 }
 
-/// None for a file that has nothing to do with screening. `name` is its path from the folder, in lower case.
+/// Returns the file's role, or `None` if it is unrelated to screening. `name` is its lowercase path relative to the
+/// root.
 fn content(path: &Path, name: &str) -> io::Result<Option<Content>> {
-    // Opening a pipe would wait for ever.
+    // Opening a pipe could block forever.
     if !fs::metadata(path)?.is_file() {
         return Ok(None);
     }
