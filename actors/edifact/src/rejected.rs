@@ -1,14 +1,16 @@
-//! The form in which a gateway shows the cluster a file that it has rejected.
+//! The format in which a gateway reports a rejected file to the cluster: a marker line followed by the original
+//! content.
 
 use portcullis_domain::text_file;
 
 use crate::limits::BYTES_MAX;
 
-/// `REJ` stands outside a message, so readers that do not know this mark refuse the file too.
+/// The `REJ` segment is outside any message, so readers that predate this marker also reject the file.
 const MARK: &str = "UNB+UNOC:3'REJ+";
 const REASON_BYTES_MAX: usize = 300;
 
-/// A fault that only a gateway sees. It is submitted as a rejected file, so nodes of 0.5.0 raise an alarm too.
+/// A fault that only the gateway can detect. It is submitted as a rejected file, so that 0.5.0 nodes also raise an
+/// alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GatewayFault {
@@ -19,7 +21,7 @@ pub enum GatewayFault {
 }
 
 impl GatewayFault {
-    /// The reason code in the alarm. Gateways and nodes of different releases have to agree on it.
+    /// Returns the alarm's reason code, which must stay stable across gateway and node releases.
     pub fn code(self) -> &'static str {
         match self {
             Self::PartnerRejected => "PARTNER_REJECTED",
@@ -27,12 +29,13 @@ impl GatewayFault {
         }
     }
 
-    /// The file to submit. The cluster raises one alarm for each `occurrence`, and names the containers in `content`.
+    /// Builds the file to submit. The cluster raises one alarm per `occurrence`, listing the containers found in
+    /// `content`.
     pub fn mark(self, occurrence: u64, content: &[u8]) -> Vec<u8> {
         mark_rejected(content, &format!("{}: #{occurrence}", self.code()))
     }
 
-    /// The fault in a file that [`Self::mark`] wrote.
+    /// Parses the fault from a file built by [`Self::mark`].
     pub fn of(bytes: &[u8]) -> Option<Self> {
         let reason = reason(bytes)?;
         let (code, _) = reason.split_once(':')?;
@@ -42,7 +45,8 @@ impl GatewayFault {
     }
 }
 
-/// The file, cut to [`BYTES_MAX`], behind a line that makes [`read`](crate::read()) refuse it for this reason.
+/// Prepends a marker line that makes [`read`](crate::read()) reject the file with `reason`. Truncates the result to
+/// [`BYTES_MAX`].
 pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
     let text = text_file::decode(bytes);
     let content = text.as_ref().map_or(bytes, |text| text.as_bytes());
@@ -51,7 +55,7 @@ pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
     marked
 }
 
-/// The reason in a file that [`mark_rejected`] wrote.
+/// Extracts the reason from a file built by [`mark_rejected`].
 pub(crate) fn reason(bytes: &[u8]) -> Option<String> {
     bytes
         .strip_prefix(MARK.as_bytes())?
@@ -81,7 +85,7 @@ mod tests {
                 portcullis_documents::container_numbers(&marked),
                 ["MSKU1234565".parse().unwrap()]
             );
-            // A partner's file with this mark gets another one in front.
+            // A partner cannot spoof a fault: the gateway prepends its own marker to a file that already has one.
             assert_eq!(GatewayFault::of(&mark_rejected(&marked, "rejected: no")), None);
         }
     }

@@ -1,17 +1,17 @@
-//! Tells JSON and XML by their first bytes.
+//! Detects JSON and XML from the first bytes of a file.
 
 use portcullis_documents::file_type;
 
-/// The root element must begin within so many bytes.
+/// The root element must start within this many bytes.
 const HEAD_BYTES: usize = 16 << 10;
 
 pub(crate) fn is_json(content: &[u8]) -> bool {
     file_type::name_of(content) == Some("JSON")
 }
 
-/// The local name of the first element, even of a document that is damaged further on.
+/// Returns the local name of the root element, even if the rest of the document is malformed.
 pub(crate) fn xml_root(content: &[u8]) -> Option<String> {
-    // Without its zeros, the markup of UTF-16 reads as ASCII.
+    // Dropping NUL bytes turns UTF-16 markup into ASCII.
     let head = Vec::from_iter(content.iter().copied().take(HEAD_BYTES).filter(|byte| *byte != 0));
     let head = String::from_utf8_lossy(&head);
     let mut rest = head.trim_start_matches(['\u{feff}', char::REPLACEMENT_CHARACTER]);

@@ -1,4 +1,5 @@
-//! Writes interchanges. Every value passes through [`Segments::add`], so no text can end a segment or an element.
+//! Writes EDIFACT interchanges. [`InterchangeWriter::add`] escapes every value, so text cannot terminate a segment or
+//! element.
 
 mod acknowledgement;
 mod cusres;
@@ -11,14 +12,14 @@ pub use self::acknowledgement::{Acknowledgement, ContainerError, SyntaxFault, Ve
 pub use self::cusres::{CodeTable, CusresProfile, Status, StatusCode, StatusReport, cusres, cusres_with_instructions};
 use crate::interchange::Address;
 
-const IN_MEMORY: &str = "tags are constants, values are within the character set, and memory takes every write";
+const IN_MEMORY: &str = "tags are constants, values are within the character set, and the output is a Vec";
 
 /// The character set of an outgoing interchange.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Syntax {
-    /// Capitals, digits and some punctuation; syntax version 2.
+    /// Upper-case letters, digits and some punctuation; syntax version 2.
     Unoa,
-    /// The same and lower case; syntax version 2.
+    /// UNOA plus lower-case letters; syntax version 2.
     Unob,
     /// ISO 8859-1; syntax version 3.
     #[default]
@@ -28,21 +29,21 @@ pub enum Syntax {
 /// The envelope of an outgoing interchange.
 #[derive(Debug, Clone)]
 pub struct Outgoing {
-    /// Its character set.
+    /// The character set.
     pub syntax: Syntax,
-    /// This port.
+    /// This port's address.
     pub sender: Address,
-    /// The partner.
+    /// The partner's address.
     pub recipient: Address,
     /// The interchange control reference, at most 14 digits. It must never repeat for one recipient.
     pub reference: u64,
-    /// When it is written, milliseconds since 1970. All times are sent in UTC.
+    /// Creation time, in milliseconds since the Unix epoch. All times are sent in UTC.
     pub at_ms: u64,
     /// Sets the test indicator.
     pub test: bool,
 }
 
-/// The segments of an interchange that is being written.
+/// Builds an interchange in memory, segment by segment.
 struct Segments<'a> {
     envelope: &'a Outgoing,
     writer: Writer<Vec<u8>>,
@@ -58,12 +59,13 @@ impl Syntax {
         }
     }
 
-    /// Whether a text can be sent unchanged.
+    /// Returns whether `text` can be sent unchanged in this character set.
     pub fn permits(self, text: &str) -> bool {
         self.fit(text) == text
     }
 
-    /// A text within the character set. Control characters become spaces, others that it lacks become points.
+    /// Converts text to this character set. Control characters become spaces, and other unsupported characters become
+    /// `.`.
     fn fit(self, text: &str) -> String {
         let fit = |c: char| match if self == Self::Unoa { c.to_ascii_uppercase() } else { c } {
             c if c.is_control() => ' ',
@@ -87,13 +89,12 @@ impl FromStr for Syntax {
     }
 }
 
-/// Twelve digits: year, month, day, hour and minute in UTC (format 203).
+/// Formats a Unix time in milliseconds as `YYYYMMDDHHMM` in UTC (format 203).
 fn minute(ms: u64) -> String {
     let at = i64::try_from(ms).ok().and_then(chrono::DateTime::from_timestamp_millis);
     at.unwrap_or_default().format("%Y%m%d%H%M").to_string()
 }
 
-/// At most so many characters of a value.
 fn field(text: &str, characters: usize) -> String {
     text.chars().take(characters).collect()
 }
@@ -136,7 +137,7 @@ impl<'a> Segments<'a> {
         segments
     }
 
-    /// Adds a segment, without the empty components and elements at their ends.
+    /// Adds a segment, omitting trailing empty components and elements.
     fn add(&mut self, tag: &str, elements: &[&[&str]]) {
         let fitted = |components: &&[&str]| {
             let used = components
@@ -157,7 +158,7 @@ impl<'a> Segments<'a> {
             .expect(IN_MEMORY);
     }
 
-    /// Adds FTX with up to five lines of 70 characters, which every directory allows.
+    /// Adds an FTX segment of up to five 70-character lines, a size that every EDIFACT directory allows.
     fn add_text(&mut self, subject: &str, text: &str) {
         let characters: Vec<char> = text.chars().take(5 * 70).collect();
         let lines: Vec<String> = characters.chunks(70).map(String::from_iter).collect();
@@ -165,7 +166,7 @@ impl<'a> Segments<'a> {
         self.add("FTX", &[&[subject], &[], &[], &lines]);
     }
 
-    /// Adds UNH, the segments of `body` and UNT. `body` gets a document number that no other message has.
+    /// Adds UNH, the segments written by `body`, and UNT. `body` receives a unique document number.
     fn message(&mut self, identifier: &[&str], body: impl FnOnce(&mut Self, &str)) {
         self.messages += 1;
         let (reference, before) = (self.messages.to_string(), self.writer.segment_count());

@@ -1,9 +1,12 @@
-//! Processor time of one container on lanes with every detector, by modality: making the readings and interpreting them.
+//! Measures the CPU time per container to simulate and interpret the readings of each modality, on a lane with every
+//! detector.
 //!
-//! `cargo run --release -p portcullis-learning --example container_cost -- [containers] [seed]`. With `--evidence`, what was
-//! read and what it weighs instead, a line for each container and modality, so that two versions can be compared with `diff`;
-//! threats are common there. With `--blocks`, X-ray images show block cargo. One thread, no cluster.
-#![allow(clippy::print_stdout, reason = "that is what it is for")]
+//! `cargo run --release -p portcullis-learning --example container_cost -- [containers] [seed]`
+//!
+//! `--evidence` instead prints a digest of the readings and their weights, one line per container and modality, so that
+//! two versions can be compared with `diff`. It also raises the threat rate. `--blocks` uses block cargo in X-ray
+//! images. Runs on one thread, without a cluster.
+#![allow(clippy::print_stdout, reason = "the example prints its results")]
 
 use std::fmt::Write as _;
 use std::fs;
@@ -15,13 +18,13 @@ use portcullis_domain::id::{Digest, InvalidId, SampleNo};
 use portcullis_domain::reading::ReadingContent;
 use portcullis_simulator::{Cargo, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 
-/// Containers whose readings are made, and then interpreted, before the clock is read: it counts in steps of some
-/// milliseconds, and a container has two megabytes of readings.
+/// Containers per timing measurement. Balances the CPU clock's resolution of a few milliseconds against the two
+/// megabytes of readings per container.
 const BATCH: usize = 10;
-/// How many of a thousand containers hide a threat of each family, where evidence is to be compared.
+/// Threats per thousand containers for each family, used with `--evidence`.
 const COMMON_THREATS: [u32; 6] = [70, 40, 40, 60, 60, 70];
 
-/// Everything that one device reads in a pass.
+/// All readings of one device during a pass.
 type Readings = Vec<(SampleNo, ReadingContent)>;
 
 fn main() -> Result<(), InvalidId> {
@@ -47,7 +50,7 @@ fn main() -> Result<(), InvalidId> {
 }
 
 fn print_cost(source: ReadingSource, plan: &PortPlan) {
-    // What is worked out once in a process is not the cost of a container.
+    // Warm up, so that one-time initialisation is not measured.
     if let Some(first) = plan.visits().first() {
         let all = Outfit::Full.modalities().iter();
         all.for_each(|modality| _ = interpret(&source.readings(*modality, first).collect(), *modality, first));
@@ -85,7 +88,7 @@ fn print_cost(source: ReadingSource, plan: &PortPlan) {
     row("all", whole);
 }
 
-/// What this thread has used of a processor; where the system does not say (it does on Linux), the time that has passed.
+/// Returns this thread's CPU time on Linux. Falls back to wall-clock time where that is unavailable.
 fn processor_time() -> Duration {
     thread_local!(static START: Instant = Instant::now());
     let scheduled = fs::read_to_string("/proc/thread-self/schedstat").ok();

@@ -1,10 +1,11 @@
-//! How good a site model is, on honest scans of the simulated port: four folds, threat shapes that training does not use, and
-//! swapped HS headings.
+//! Evaluates a site-trained image model on compliant scans from the simulated port. Uses four-fold cross-validation,
+//! threat shapes held out from training, and swapped HS headings.
 //!
 //! `cargo run --release -p portcullis-learning --example site_images -- SCANS jpeg|raw [DIR]`
 //!
-//! `jpeg` exports each scan with 8 bits first. `DIR` receives the honest and the projected scans as 16-bit PGM, with
-//! `labels.csv`, so that another detector can be measured on the same images and folds.
+//! `jpeg` first converts each scan to 8-bit JPEG. If `DIR` is given, the scans with and without projected threats are
+//! written there as 16-bit PGM, with `labels.csv`, so that another detector can be evaluated on the same images and
+//! folds.
 #![allow(clippy::print_stdout, reason = "it prints its results")]
 
 use std::error::Error;
@@ -29,18 +30,20 @@ type Failure = Box<dyn Error>;
 
 const SEED: u64 = 44;
 const FOLDS: usize = 4;
-/// Projected objects in all, and the most in one scan.
+/// Target total number of projected objects, and the maximum per scan.
 const PROJECTED: (usize, usize) = (1_000, 8);
 const JPEG_QUALITY: u8 = 75;
 
-/// What the models of the other folds made of the scans.
+/// Out-of-fold results for all scans.
 #[derive(Default)]
 struct Results {
     honest: Vec<i32>,
     abstained: usize,
-    /// Shape, weight, and whether the first mark is on the object.
+    /// For each projected object: its shape, the weight of evidence, and whether the first reported anomaly overlaps
+    /// it.
     threats: Vec<(Shape, i32, bool)>,
-    /// Whether a mismatch was reported, with the true heading and with another one.
+    /// Whether each scan produced a goods mismatch with its true heading; `swapped_heading` is the same for a wrong
+    /// heading.
     true_heading: Vec<bool>,
     swapped_heading: Vec<bool>,
     labels: String,
@@ -174,7 +177,7 @@ impl Results {
         };
         self.honest.sort_unstable();
         println!(
-            "{} honest scans; the model abstained on {}",
+            "{} compliant scans; the model abstained on {}",
             self.honest.len(),
             self.abstained
         );
@@ -235,7 +238,7 @@ fn scanned(visit: &Visit, jpeg: bool) -> Result<Vec<ImageStrip>, Failure> {
     })?)
 }
 
-/// Column after column.
+/// Returns the normalised transmission of each pixel, in column-major order.
 fn transmissions(strips: &[ImageStrip]) -> Vec<f64> {
     let mut all = Vec::new();
     for strip in strips {

@@ -1,16 +1,16 @@
-//! Figures with how well they are known, and shares of weighted samples.
+//! Estimates with confidence intervals, and proportions of weighted samples.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::policy::Tier;
 use serde::Serialize;
 
-/// z(0.975): two-sided 95 %.
+/// The normal quantile z(0.975), for two-sided 95 % intervals.
 pub(crate) const Z: f64 = 1.959_963_984_540_054;
 
-/// A figure with its 95 % interval.
+/// A point estimate with its 95 % confidence interval.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Estimate {
-    /// The figure; 0 if there was nothing to count.
+    /// The point estimate, or 0 for an empty sample.
     pub value: f64,
     /// Lower end of the interval.
     pub low: f64,
@@ -19,13 +19,14 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// A share of `hits` in `trials`, with Wilson's interval (J. Am. Stat. Assoc. 22 (1927) 209). Without trials anything between
-    /// 0 and 1 is possible.
+    /// Estimates `hits / trials` with the Wilson interval (J. Am. Stat. Assoc. 22 (1927) 209). With no trials, the
+    /// interval is 0 to 1.
     pub fn of(hits: u64, trials: u64) -> Self {
         Self::wilson(hits as f64 / (trials as f64).max(1.0), trials as f64)
     }
 
-    /// The same share with the exact interval of Clopper and Pearson (Biometrika 26 (1934) 404), which also holds for a few hits.
+    /// Estimates `hits / trials` with the exact Clopper-Pearson interval (Biometrika 26 (1934) 404), which is valid
+    /// even for small counts.
     pub fn exact(hits: u64, trials: u64) -> Self {
         let hits = hits.min(trials);
         Self {
@@ -48,19 +49,19 @@ impl Estimate {
         let half = libm::sqrt(share * (1.0 - share) * z2 + z2 * z2 / 4.0) / (1.0 + z2);
         Self {
             value: share,
-            // At shares of 0 and 1 an end falls on the share itself, but for rounding.
+            // At proportions of 0 and 1, one bound equals the proportion. Clamping removes the rounding error.
             low: (middle - half).clamp(0.0, share),
             high: (middle + half).clamp(share, 1.0),
         }
     }
 
-    /// Whether two rates can be the same: either lies in the other's interval.
+    /// Returns whether at least one of the two estimates lies within the other's interval.
     pub fn agrees_with(&self, other: &Self) -> bool {
         (self.low..=self.high).contains(&other.value) || (other.low..=other.high).contains(&self.value)
     }
 }
 
-/// The share at which at most `hits` in `trials` have a probability of 2.5 %.
+/// Returns the proportion at which the probability of at most `hits` in `trials` is 2.5 %.
 fn exact_upper_end(hits: u64, trials: u64) -> f64 {
     if hits == trials {
         return 1.0;
@@ -79,7 +80,7 @@ fn exact_upper_end(hits: u64, trials: u64) -> f64 {
     high
 }
 
-/// A weighted share in the making.
+/// Accumulates a weighted proportion.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Share {
     hits: f64,
@@ -98,7 +99,7 @@ impl Share {
         if self.all > 0.0 { self.hits / self.all } else { 0.0 }
     }
 
-    /// As many unweighted trials would know as much (Kish: (sum w)^2 / sum w^2).
+    /// Returns Kish's effective sample size: (sum w)^2 / sum w^2.
     pub(crate) fn trials(&self) -> f64 {
         if self.all > 0.0 {
             self.all * self.all / self.squares
@@ -107,7 +108,7 @@ impl Share {
         }
     }
 
-    /// Wilson's interval, with as many trials as unweighted ones would know as much (Kish: (sum w)^2 / sum w^2).
+    /// Returns the proportion with a Wilson interval based on the effective sample size.
     pub(crate) fn estimate(&self) -> Estimate {
         match self.all > 0.0 {
             true => Estimate::wilson(self.value(), self.trials()),
@@ -116,7 +117,7 @@ impl Share {
     }
 }
 
-/// How verdicts compare with the truth.
+/// Accumulates error rates by comparing verdicts with the ground truth.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Tally {
     pub(crate) missed: Share,

@@ -1,7 +1,8 @@
-//! The part of the shipped image model that searches 8-bit exports: a site model of many simulated sites.
+//! Trains the part of the shipped image model that handles 8-bit scanner exports. It is a site model trained across
+//! many simulated sites.
 //!
-//! Each training scan has its own load, scanner, grey scale and JPEG quality, and is read as a file would be. Objects are projected
-//! into it as in [`site_images`]. No real scan is trained on.
+//! Each training scan has its own load, scanner, grey scale and JPEG quality, and goes through the normal file reader.
+//! Objects are projected into it as in [`site_images`]. No real scans are used for training.
 
 use image::codecs::jpeg::JpegEncoder;
 use image::{ExtendedColorType, ImageEncoder};
@@ -14,18 +15,17 @@ use crate::parallel;
 use crate::scan_file::{Geometry, Scan};
 use crate::site_images::{self, Examples, SiteError};
 
-/// The lowest and the highest JPEG quality.
 const QUALITY: (f64, f64) = (65.0, 95.0);
-/// The simulated loads are more cluttered than real ones, so the calibration that they give is too cautious. This factor on the
-/// log-likelihood ratio sets the operating point; it was chosen on real scans (docs/measurements.md).
+/// Simulated loads are more cluttered than real ones, so calibrating on them is too conservative. This factor scales
+/// the log-likelihood ratio to set the operating point. It was tuned on real scans (docs/measurements.md).
 const STEEPER: f64 = 1.7;
-/// No likelihood ratio from simulated scans is trusted beyond this.
+/// Cap on likelihood ratios, because simulated scans cannot justify higher ones.
 const RATIO_MAX: u32 = 200;
 
-/// Trains on so many simulated exports. `progress` is told how many are scanned, of how many.
+/// Trains on `scans` simulated exports. `progress` receives the number of completed scans and the total.
 ///
 /// # Errors
-/// When they are too few.
+/// Fails if there are too few scans.
 pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, SiteError> {
     let plan = honest_port(scans, seed);
     let examples = |visit: &Visit| {
@@ -45,14 +45,14 @@ pub fn train(scans: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> Result<Image
     ImageModel::of_site(&name, parts, examples.iter().map(|one| one.look())).map_err(SiteError::Model)
 }
 
-/// Without what holds for one site only: its goods, and the rank among its scans.
+/// Generalises a site model by removing its goods model and its ranking against the site's scans.
 fn for_any_site(site: &SiteParts) -> SiteParts {
     let [slope, offset] =
         [site.calibration.slope, site.calibration.offset].map(|value| STEEPER * f64::from(value) / 1_000.0);
     SiteParts {
         calibration: Line::new(slope, offset),
         ratio_max: site.ratio_max.min(RATIO_MAX),
-        // So low that the likelihood ratio always counts.
+        // Low enough that the likelihood ratio always takes precedence over the rank.
         ranking: Line::new(0.0, -1_000.0),
         goods: None,
         ..site.clone()
@@ -63,12 +63,12 @@ fn honest_port(containers: u32, seed: u64) -> PortPlan {
     let options = PortOptions {
         threat_permille: [0; 6],
         swapped_permille: 0,
-        ..PortOptions::for_terminal("T1").expect("it is a valid name")
+        ..PortOptions::for_terminal("T1").expect("T1 is a valid terminal name")
     };
     PortPlan::new(seed, containers, options)
 }
 
-/// The JPEG file of a visit, and what is declared of it.
+/// Returns a visit's scan as JPEG, and its manifest.
 fn exported(seed: u64, visit: &Visit) -> Option<(Vec<u8>, Manifest)> {
     let export = Export::of(seed, visit);
     let quality = QUALITY.0 + (QUALITY.1 - QUALITY.0) * Noise::new(seed, u64::from(visit.index)).unit();

@@ -1,16 +1,17 @@
-//! How threats are hidden in the simulated port: a family may have several ways, and sensors see each of them differently.
+//! Concealment methods in the simulated port. A threat family may have several methods, which look different to the
+//! sensors.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_simulator::{Shielding, Visit};
 
-/// A way of hiding something.
+/// A concealment method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hiding {
     /// Narcotics among the goods.
     Narcotics,
     /// Explosives among the goods.
     Explosives,
-    /// Nuclear material without a shield of its own.
+    /// Nuclear material without lead shielding.
     Nuclear,
     /// Nuclear material in lead.
     ShieldedNuclear,
@@ -18,16 +19,16 @@ pub enum Hiding {
     Weapons,
     /// People.
     People,
-    /// Goods that nobody declared, beside the declared ones.
+    /// Undeclared goods in addition to the declared goods.
     Added,
-    /// Other goods in the place of the declared ones, of the same mass.
+    /// The declared goods were replaced by different goods of the same mass.
     Exchanged,
-    /// Another container than the announced one.
+    /// A different container from the one that was announced.
     Swapped,
 }
 
 impl Hiding {
-    /// What the container is counted as: of several threats, the first in the order of [`ThreatFamily::ALL`].
+    /// Classifies a visit. If it has several threats, uses the first in the order of [`ThreatFamily::ALL`].
     pub(crate) fn of(visit: &Visit) -> Option<Self> {
         let truth = &visit.truth;
         let lead = [Shielding::Lead, Shielding::LeadAndPolyethylene];
@@ -47,7 +48,7 @@ impl Hiding {
         })
     }
 
-    /// The family that it belongs to.
+    /// Returns the method's threat family.
     pub fn family(self) -> ThreatFamily {
         match self {
             Self::Narcotics => ThreatFamily::Narcotics,
@@ -59,7 +60,7 @@ impl Hiding {
         }
     }
 
-    /// In words.
+    /// Returns a human-readable description.
     pub fn words(self) -> &'static str {
         match self {
             Self::Narcotics => "narcotics",

@@ -1,17 +1,17 @@
-//! Models that weigh X-ray images, learned from images of containers whose content is known.
+//! Trains models that score X-ray images, from labelled images.
 //!
-//! An image from above is weighed by what it tells beyond the one from the side, which comes first: its trees learn with the odds
-//! that the other already gives. So the weights of both add up.
+//! The side view is scored first. The top view's trees are trained with the side view's log-odds as their margin, so
+//! they capture only additional evidence and the two weights can be summed.
 //!
-//! Each way of hiding gets trees of its own, boosted on images with something hidden that way and on honest ones. A quarter of the
-//! images learns nothing and decides how many trees are worth it and how far their scores can be believed; then all are learned
-//! from.
+//! Each concealment method gets its own boosted trees, trained on images with that method against compliant images. A
+//! quarter of the images is held out to select the tree count and fit the calibration. The final trees are then trained
+//! on all images.
 //!
-//! Pictures in 8 bits are left out: each exporter has a grey scale of its own, so what trees learn of one does not hold for
-//! the next. The model abstains on them.
+//! 8-bit images are excluded, and the model abstains on them. Each exporter uses its own grey scale, so trees trained
+//! on one do not generalise to another.
 //!
-//! Declarations lack fields. Some training images lose their declared mass or their commodity codes, whatever they hide, so that
-//! a missing field weighs neither for nor against a threat.
+//! Real declarations often omit fields. The declared mass or commodity codes are removed from some training images,
+//! regardless of label, so that a missing field is neutral evidence.
 
 use std::collections::BTreeMap;
 
@@ -21,34 +21,35 @@ use thiserror::Error;
 use crate::boosting::{self, Boosted, Calibration, Choice, Growth, MILLI_DECIBANS, Matrix, Rows, fit};
 use crate::hiding::Hiding;
 
-/// One image in so many decides, and is not learned from before.
+/// Every n-th image is held out for validation.
 const DECIDES: usize = 4;
-/// One image in so many loses its declared mass, and its commodity codes. Neither shares a factor with the other or with [`DECIDES`].
+/// Strides at which the declared mass and the commodity codes are removed. They are coprime with each other and with
+/// [`VALIDATION_STRIDE`].
 const WITHOUT_MASS: usize = 5;
 const WITHOUT_CODES: usize = 7;
-/// With fewer images of a way of hiding it is not learned, and its family is left to rules.
+/// Minimum number of images needed to train a concealment method. Untrained families fall back to rules.
 const IMAGES_MIN: usize = 40;
-/// Fewer images of goods of a chapter count for nothing.
+/// HS chapters with fewer images get no statistics of their own.
 const CHAPTER_MIN: usize = 3;
-/// As how many images all goods together count in what goods of one chapter look like.
+/// Weight of the all-goods prior in each HS chapter's statistics, in images.
 const SMOOTHING: f64 = 8.0;
-/// No trait is taken to vary by less, thousandths.
+/// Lower bound on a trait's standard deviation, in thousandths.
 const SPREAD_MIN: f64 = 10.0;
 
-/// The images of a container in figures, and what was hidden.
+/// A container's image features and ground-truth label.
 #[derive(Debug, Clone)]
 pub struct Image {
-    /// What is known of the image from the side.
+    /// Features of the side view.
     pub side: Look,
-    /// What is known of the image from above; none if there is none.
+    /// Features of the top view, if there is one.
     pub above: Option<Look>,
-    /// How something was hidden; none for an honest container.
+    /// The concealment method, or `None` for a compliant container.
     pub hiding: Option<Hiding>,
-    /// How many containers of the port it stands for, relative to the others.
+    /// The relative sample weight, which corrects for oversampling.
     pub weight: f64,
 }
 
-/// Why nothing can be learned.
+/// An error in training an image model.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ImagesError {
     /// Too few images.
@@ -57,20 +58,20 @@ pub enum ImagesError {
          {IMAGES_MIN} of each are needed"
     )]
     TooFew {
-        /// Images of honest containers.
+        /// Number of images of compliant containers.
         honest: usize,
-        /// Images of the way of hiding that has most.
+        /// Number of images of the most frequent concealment method.
         hiding: usize,
     },
-    /// The model that came of it is not sound.
+    /// The trained model failed validation.
     #[error("the trained model is invalid: {0}")]
     Model(String),
 }
 
-/// Learns a model. `progress` is told how many ways of hiding are done, of how many.
+/// Trains a model. `progress` receives the number of completed concealment methods and the total.
 ///
 /// # Errors
-/// When there are too few images.
+/// Fails if there are too few images or the resulting model is invalid.
 pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result<ImageModel, ImagesError> {
     let raw = images.iter().filter(|image| !image.side.is_coarse());
     let images: &[Image] = &raw.enumerate().map(with_fields_missing).collect::<Vec<_>>();
@@ -115,7 +116,8 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
         let used: Vec<LabelledImage<'_>> = sides.iter().copied().filter(|seen| seen.shows(hiding)).collect();
         let (choice, boosted) = learn(&used, &customary_side, &growth);
         let (bias, trees) = boosted.in_integers(choice.calibration);
-        // From odds among the images to a likelihood ratio, and from that of this way to that of the family by this way.
+        // Divide by the training set's prior odds to get a likelihood ratio, then weight it by this method's share of
+        // its family.
         let hidden = used.iter().filter(|seen| seen.hiding.is_some()).count() as f64;
         let odds = hidden / (used.len() as f64 - hidden);
         let of_family = ways.iter().filter(|(way, _)| way.family() == hiding.family());
@@ -161,7 +163,7 @@ pub fn train(images: &[Image], seed: u64, progress: &dyn Fn(u64, u64)) -> Result
     .map_err(ImagesError::Model)
 }
 
-/// The image with this number as it is trained on.
+/// Removes declared fields according to the image's index, and drops an 8-bit top view.
 fn with_fields_missing((number, image): (usize, &Image)) -> Image {
     let blanked = |look: &Look| {
         let mut look = look.clone();
@@ -180,13 +182,13 @@ fn with_fields_missing((number, image): (usize, &Image)) -> Image {
     }
 }
 
-/// One image of a container.
+/// One view of a container, with its label.
 #[derive(Clone, Copy)]
 struct LabelledImage<'a> {
     image: &'a Image,
     look: &'a Look,
     hiding: Option<Hiding>,
-    /// Natural-log odds that another image already gives.
+    /// Natural log-odds already contributed by another view.
     margin: f64,
 }
 
@@ -200,16 +202,16 @@ impl<'a> LabelledImage<'a> {
         })
     }
 
-    /// An honest container, or one with something hidden this way.
+    /// Returns whether this image belongs in the training set for `method`, as a positive or as a compliant negative.
     fn shows(&self, hiding: Hiding) -> bool {
-        // An image cannot tell one organic block from another, so each kind learns from both.
+        // Blocks of narcotics and of explosives look the same in an X-ray image, so each is trained on both.
         let organic = |way| matches!(way, Hiding::Narcotics | Hiding::Explosives);
         self.hiding
             .is_none_or(|way| way == hiding || (organic(way) && organic(hiding)))
     }
 }
 
-/// What goods look like: in the images that are learned from before the others decide, and in all.
+/// Appearance statistics of compliant goods, from the training split alone and from all images.
 struct Habits {
     early: Customary,
     all: Customary,
@@ -238,7 +240,8 @@ fn learn(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth) -> (Choic
     (choice, boosted)
 }
 
-/// Natural-log odds of each image by trees that did not learn from it: what trees have learned from, they know too well.
+/// Returns each image's natural log-odds by two-fold cross-fitting, because in-sample predictions would be
+/// overconfident.
 fn odds_by_others(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth, choice: Choice) -> Vec<f64> {
     let mut odds = vec![0.0; seen.len()];
     for half in 0..2 {
@@ -257,7 +260,7 @@ fn odds_by_others(seen: &[LabelledImage<'_>], habits: &Habits, growth: &Growth, 
     odds
 }
 
-/// Images in figures, with their outcomes.
+/// A feature matrix with labels.
 struct Table {
     matrix: Matrix,
     outcomes: Vec<bool>,
@@ -293,7 +296,7 @@ impl Table {
     }
 }
 
-/// What honest goods look like, all of them and by chapter.
+/// Computes appearance statistics of compliant goods, overall and per HS chapter.
 fn customary(seen: &[LabelledImage<'_>]) -> Customary {
     let honest = seen.iter().filter(|one| one.hiding.is_none());
     let traits: Vec<(&Look, [f64; TRAITS])> = honest.filter_map(|one| Some((one.look, one.look.traits?))).collect();
@@ -306,7 +309,7 @@ fn customary(seen: &[LabelledImage<'_>]) -> Customary {
     let all = looks(&every, &none);
     let mut chapters: BTreeMap<u8, Vec<[f64; TRAITS]>> = BTreeMap::new();
     for (look, traits) in &traits {
-        // What a mixed load looks like says little about any of its kinds.
+        // Skip mixed loads, which are not representative of any one chapter.
         if let [(chapter, _)] = look.chapters.as_slice() {
             chapters.entry(*chapter).or_default().push(*traits);
         }
@@ -321,7 +324,7 @@ fn customary(seen: &[LabelledImage<'_>]) -> Customary {
     }
 }
 
-/// Mean and deviation of each trait, drawn towards those of `all` goods.
+/// Returns the mean and standard deviation of each trait, shrunk towards `prior`.
 fn looks(found: &[[f64; TRAITS]], all: &Looks) -> Looks {
     let smoothing = if all.images > 0 { SMOOTHING } else { 0.0 };
     let count = found.len() as f64;

@@ -1,4 +1,4 @@
-//! The bytes of a scan or record on disk, which may be gzipped.
+//! Reads scan and portal files from disk, with transparent gzip decompression.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Read};
@@ -6,13 +6,13 @@ use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
 
-/// The largest file that is read, after decompression.
+/// Maximum file size, after decompression.
 pub const BYTES_MAX: u64 = 512 << 20;
 
 /// Reads a file, and decompresses it if it is gzipped.
 ///
 /// # Errors
-/// When it cannot be read, or is larger than [`BYTES_MAX`].
+/// Fails if the file cannot be read or exceeds [`BYTES_MAX`].
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let too_large = || {
         io::Error::other(format!(

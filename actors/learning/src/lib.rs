@@ -1,23 +1,26 @@
-//! Models and policies learned from labelled data, and how good they are.
+//! Offline training and evaluation of the models and policies that Portcullis uses for screening.
 //!
-//! - [`binormal`]: what sensors with bell-shaped scores can reach, in closed form
-//! - [`commission`]: a policy and an image model for one site, from its own recordings
-//! - [`evaluate`]: how good a fusion policy is in a world whose truth is known
-//! - [`images`]: models that weigh X-ray images, from images whose content is known
-//! - [`lanes`]: simulated lanes with every detector, from raw readings, to learn and to measure on
-//! - [`nqr_file`]: the readings of an NQR instrument in a file
-//! - [`policy`]: fusion policies from labelled outcomes
-//! - [`projection`]: synthetic threats in real scans
-//! - [`radiation`]: what a few seconds of a spectrum tell about what is inside
-//! - [`recorded`]: how good a policy is on recorded files whose content is known
-//! - [`recording`], [`scan_file`], [`input_file`]: N42 records and images as the readings of a device
-//! - [`screening`]: one container judged without a cluster
-//! - [`risk`]: which declared goods items are fraud, from past outcomes
-//! - [`scan_file`]: X-ray images in TIFF, PNG, JPEG and PGM files, as strips for the interpreter
-//! - [`schedule`]: how long containers wait for lanes, by our planner and by simpler ways
-//! - [`selection`]: what a scan budget finds in past declarations
-//! - [`site_images`]: an image model from one site's own scans
-//! - [`world`]: ports with known statistics, to learn and to measure in
+//! Start with `commission` for the end-to-end workflow on a site's recordings, or with `policy` and `evaluate` for
+//! simulated data.
+//!
+//! - [`binormal`]: closed-form performance of sensors with normally distributed scores
+//! - [`commission`]: trains a policy and an image model from one site's recordings
+//! - [`evaluate`]: evaluates fusion policies in simulated scenarios
+//! - [`images`]: trains X-ray image models from labelled images
+//! - [`lanes`]: generates labelled data from the raw readings of simulated lanes
+//! - [`nqr_file`]: the file format for NQR readings
+//! - [`policy`]: trains fusion policies from labelled outcomes
+//! - [`projection`]: inserts synthetic threats into real scans
+//! - [`radiation`]: evaluates source identification from a few seconds of a gamma spectrum
+//! - [`recorded`]: evaluates a policy on labelled recordings
+//! - [`recording`], [`scan_file`], [`input_file`]: load N42 records and images as device readings
+//! - [`screening`]: screens one container without a cluster
+//! - [`risk`]: trains fraud risk models for declared goods items from past outcomes
+//! - [`scan_file`]: converts TIFF, PNG, JPEG and PGM X-ray images to strips for the interpreter
+//! - [`schedule`]: compares lane waiting times under the planner and under simpler strategies
+//! - [`selection`]: backtests a scan budget on past declarations
+//! - [`site_images`]: trains an image model from one site's scans
+//! - [`world`]: simulated ports with known statistics (scenarios), for training and evaluation
 
 pub mod binormal;
 mod boosting;

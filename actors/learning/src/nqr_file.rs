@@ -1,28 +1,28 @@
-//! The readings of an NQR instrument as JSON Lines: each line has the field `nqr` of the API's `ReadingBody`.
+//! Reads and writes NQR readings as JSON Lines. Each line holds the `nqr` field of the API's `ReadingBody`.
 
 use portcullis_domain::reading::{Iq, NqrWaveform};
 use portcullis_domain::text_file::{self, NotText};
 use serde::{Deserialize, Serialize};
 
-/// The most readings in a file.
+/// Maximum number of readings per file.
 const READINGS_MAX: usize = 64;
 
-/// Why a file has no NQR readings.
+/// An error in parsing an NQR file.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NqrFileError {
-    /// It is not text.
+    /// The file is not valid text.
     #[error(transparent)]
     Text(#[from] NotText),
-    /// It has none, or too many.
+    /// The file has no readings or too many.
     #[error("it has {0} readings; give 1 to {READINGS_MAX}, one on each line")]
     Count(usize),
-    /// A line is not a reading.
+    /// A line is not a valid reading.
     #[error("line {line}: {why}")]
     Line {
-        /// Which, from 1.
+        /// The one-based line number.
         line: usize,
-        /// What is wrong.
+        /// The parse error.
         why: String,
     },
 }
@@ -32,7 +32,7 @@ struct Body {
     nqr: Waveform,
 }
 
-/// A misspelt temperature or reference must not be dropped.
+/// Unknown fields are rejected, so that a misspelt optional field (temperature or reference) is not silently ignored.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Waveform {
@@ -51,10 +51,11 @@ struct Waveform {
     reference: Vec<i32>,
 }
 
-/// The readings of a file. Their values are checked when they are interpreted.
+/// Parses a file's readings. Values are validated later, by the interpreter.
 ///
 /// # Errors
-/// Names the first line that is not a reading.
+/// Fails if the file is not text, has no readings or too many, or has an invalid line. The error identifies the first
+/// invalid line.
 pub fn read(file: &[u8]) -> Result<Vec<NqrWaveform>, NqrFileError> {
     let text = text_file::decode(file)?;
     let lines = || text.lines().zip(1..).filter(|(text, _)| !text.trim().is_empty());
@@ -67,7 +68,7 @@ pub fn read(file: &[u8]) -> Result<Vec<NqrWaveform>, NqrFileError> {
         .collect()
 }
 
-/// The file with these readings.
+/// Serialises readings as JSON Lines.
 pub fn write(readings: &[NqrWaveform]) -> String {
     let numbers = |samples: &[Iq]| samples.iter().flat_map(|sample| [sample.i, sample.q]).collect();
     let line = |one: &NqrWaveform| {

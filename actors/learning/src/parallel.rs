@@ -1,11 +1,12 @@
-//! Independent pieces of work on all processors.
+//! A parallel map over all CPU cores.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::thread;
 
-/// What `make` returns for each item, in the order of the items. `progress` is told how many are done, of how many.
+/// Applies `transform` to each item in parallel and returns the results in input order. `progress` receives the number
+/// of completed items and the total.
 pub(crate) fn map<I: Sync, T: Send>(
     items: &[I],
     make: &(dyn Fn(&I) -> T + Sync),

@@ -1,4 +1,4 @@
-//! Segments with their positions, and the values in them. A segment remembers which of its components were read.
+//! EDIFACT segments and parsers for their values. Each segment tracks which of its components have been read.
 
 use std::cell::Cell;
 
@@ -11,34 +11,34 @@ use crate::error::ReadError;
 use crate::interchange::DateTime;
 use crate::limits::SEGMENT_BYTES_MAX;
 
-/// So many elements, and components of each, can be marked. The directories have fewer.
+/// Usage is tracked for this many elements per segment and components per element. The EDIFACT directories define
+/// fewer.
 const MARKS: usize = 16;
 /// The length of a line of free text (4440) in the directories before D.99A.
 const TEXT_LINE: usize = 70;
 
 pub(super) struct Segment<'a> {
-    /// From 1, without UNA.
+    /// One-based position in the file, not counting UNA.
     pub(super) position: usize,
-    /// It may be about a person, so nothing of it may enter the log.
+    /// The segment may contain personal data, so none of its content may enter the decision log.
     pub(super) personal: bool,
     parsed: edifact_rs::Segment<'a>,
     marks: [Cell<[Use; MARKS]>; MARKS],
-    /// It states a value that was not used.
     surplus: Cell<bool>,
 }
 
-/// What became of a component.
+/// How the reader has used a component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub(super) enum Use {
     #[default]
     Unread,
-    /// It was read as a code or number, which does not account for words in it.
+    /// Read as a code or number. Any free text in the component still counts as unread.
     Code,
-    /// It is in the result as it stands.
+    /// Copied verbatim into the result.
     Text,
 }
 
-/// The segments of a normalised text. The first error is the last item that means anything.
+/// Parses normalised text into segments. Callers must stop at the first error.
 pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, ReadError>> {
     let tokenizer = Tokenizer::for_segment(text.as_bytes(), ServiceStringAdvice::default(), SEGMENT_BYTES_MAX);
     Parser::new(tokenizer).zip(1..).map(|(parsed, position): (_, usize)| {
@@ -52,7 +52,7 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
                 segment: position - 1,
                 missing: "the end of the next segment",
             }),
-            // What stands there may be part of a name, so it is not quoted.
+            // Do not quote the invalid text, which may be part of a name.
             Err(_) => Err(invalid(
                 "it does not begin with a tag of three capitals; a separator in the text before it may lack its release \
                  character"
@@ -62,7 +62,7 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
     })
 }
 
-/// At most so many characters of a text.
+/// Truncates `text` to at most `max_chars` characters.
 pub(super) fn cut(text: &str, characters: usize) -> &str {
     text.char_indices()
         .nth(characters)
@@ -74,7 +74,7 @@ impl Segment<'_> {
         self.parsed.tag()
     }
 
-    /// A component, both counted from 0; empty if it is absent. It does not count as read.
+    /// Returns a component without marking it as read, or `""` if it is absent. Both indices are zero-based.
     pub(super) fn peek(&self, element: usize, component: usize) -> &str {
         self.parsed.component_str(element, component).unwrap_or_default().trim()
     }
@@ -87,13 +87,13 @@ impl Segment<'_> {
         }
     }
 
-    /// A component that is read as a code or number.
+    /// Returns a component and marks it as read as a code or number.
     pub(super) fn get(&self, element: usize, component: usize) -> &str {
         self.mark(element, component, Use::Code);
         self.peek(element, component)
     }
 
-    /// A component that goes into the result. One that is cut to so many characters does not count as read.
+    /// Returns a component for use in the result. Text longer than `max_chars` is truncated and does not count as read.
     pub(super) fn text(&self, element: usize, component: usize, characters: usize) -> &str {
         let whole = self.peek(element, component);
         let kept = cut(whole, characters);
@@ -104,7 +104,7 @@ impl Segment<'_> {
         kept
     }
 
-    /// Every component with content: its element, its position in it, its text and what became of it.
+    /// Returns the element index, component index, text and usage of each non-empty component.
     pub(super) fn components(&self) -> impl Iterator<Item = (usize, usize, &str, Use)> {
         self.parsed.elements.iter().enumerate().flat_map(move |(at, element)| {
             let marks = self.marks.get(at).map(Cell::get).unwrap_or_default();
@@ -114,7 +114,7 @@ impl Segment<'_> {
         })
     }
 
-    /// Has the segment reported, although its components were read.
+    /// Flags the segment to be reported as unused, even if its components were read.
     pub(super) fn leave_unused(&self) {
         self.surplus.set(true);
     }
@@ -123,7 +123,7 @@ impl Segment<'_> {
         self.surplus.get()
     }
 
-    /// Stores a value. A second one that differs is reported.
+    /// Stores `new` if `slot` is empty. Flags the segment as unused if `new` conflicts with the stored value.
     pub(super) fn keep<T: PartialEq>(&self, known: &mut Option<T>, new: Option<T>) {
         if known.is_none() {
             *known = new;
@@ -132,17 +132,17 @@ impl Segment<'_> {
         }
     }
 
-    /// A code or reference, no longer than the directories allow any to be.
+    /// Reads a code or reference, truncated to the longest length that the directories allow.
     pub(super) fn code(&self, element: usize, component: usize) -> &str {
         cut(self.get(element, component), 70)
     }
 
-    /// The first data element, which in most segments says what the others mean.
+    /// Reads the first data element, which in most segments determines the meaning of the others.
     pub(super) fn qualifier(&self) -> &str {
         self.get(0, 0)
     }
 
-    /// The lines of an element, untrimmed. They count as read once [`Self::use_lines`] is called.
+    /// Returns the untrimmed lines of an element. They count as read only after [`Self::mark_lines_read`].
     pub(super) fn lines(&self, element: usize) -> impl Iterator<Item = &str> {
         let element = self.parsed.get_element(element);
         element.into_iter().flat_map(|element| element.components()).take(MARKS)
@@ -152,23 +152,23 @@ impl Segment<'_> {
         (0..MARKS).for_each(|component| self.mark(element, component, Use::Text));
     }
 
-    /// The lines of FTX as one text, which counts as read. A full line continues without a space.
+    /// Joins the lines of an FTX segment and marks them as read. No space is inserted after a full-length line.
     pub(super) fn free_text(&self) -> String {
         self.use_lines(3);
         self.joined_text()
     }
 
-    /// The same text, which does not count as read.
+    /// Like `free_text`, but does not mark the lines as read.
     pub(super) fn joined_text(&self) -> String {
         joined(self.lines(3), &[TEXT_LINE])
     }
 
-    /// The place of LOC, in capitals and without spaces.
+    /// Reads the location of a LOC segment, in upper case and without spaces.
     pub(super) fn place(&self) -> String {
         cut(self.get(1, 0), 25).replace(' ', "").to_ascii_uppercase()
     }
 
-    /// The value of DTM (format codes of list 2379).
+    /// Parses the value of a DTM segment (format codes from list 2379).
     pub(super) fn date_time(&self, notes: &mut Notes) -> Option<DateTime> {
         let (value, format) = (self.get(0, 1), self.get(0, 2));
         let read = date_time(value, format);
@@ -183,7 +183,8 @@ impl Segment<'_> {
         read
     }
 
-    /// The mass of MEA in grams; none, with a finding if one is stated, where it cannot be used.
+    /// Parses the mass of a MEA segment, in grams. Returns `None` if it is absent, zero or invalid; the last two add a
+    /// finding.
     pub(super) fn grams(&self, notes: &mut Notes) -> Option<u64> {
         let (unit, value) = (self.get(2, 0), self.get(2, 1));
         if value.is_empty() {
@@ -203,7 +204,7 @@ impl Segment<'_> {
         grams.filter(|grams| *grams > 0)
     }
 
-    /// Whether MEA states a gross mass (code lists 6311 and 6313), or a weight without saying which.
+    /// Returns whether a MEA segment gives a gross mass (code lists 6311 and 6313) or a weight of unspecified kind.
     pub(super) fn is_gross_mass(&self) -> bool {
         match (self.qualifier(), self.get(1, 0)) {
             ("WT" | "AAI", "") | (_, "G" | "WT" | "AAB" | "AAD") => true,
@@ -213,7 +214,7 @@ impl Segment<'_> {
         }
     }
 
-    /// Passes over a MEA that the reader has no use for. Whatever may be a mass is worth a finding.
+    /// Skips an irrelevant MEA segment. A value that might be a mass is left unread, so that it produces a finding.
     pub(super) fn skip_measure(&self) {
         const NO_MASSES: [&str; 19] = [
             "MTQ", "CBM", "FTQ", "LTR", "MTK", "MTR", "CMT", "MMT", "FOT", "INH", "CEL", "FAH", "P1", "PCT", "MQH",
@@ -224,14 +225,14 @@ impl Segment<'_> {
         }
     }
 
-    /// The UN numbers of DGS. Some senders write several in one element.
+    /// Parses the UN numbers of a DGS segment. Some senders put several in one element.
     pub(super) fn un_numbers(&self, notes: &mut Notes) -> Vec<u16> {
         let runs = Vec::from_iter(
             self.get(2, 0)
                 .split(|c: char| !c.is_ascii_digit())
                 .filter(|run| !run.is_empty()),
         );
-        // Beside another number, a short one is a class.
+        // If there are several numbers, those with fewer than four digits are hazard classes.
         let numbers = runs
             .iter()
             .filter(|run| runs.len() == 1 || run.len() == 4)
@@ -248,7 +249,7 @@ impl Segment<'_> {
     }
 }
 
-/// A unit of mass. The single letters are those of North American customs.
+/// Returns the size of a mass unit in micrograms. North American customs use the single-letter codes.
 fn micrograms(unit: &str) -> Option<u128> {
     match unit.to_ascii_uppercase().as_str() {
         "KGM" | "KG" | "KGS" | "K" => Some(1_000_000_000),
@@ -259,12 +260,13 @@ fn micrograms(unit: &str) -> Option<u128> {
     }
 }
 
-/// Whether it is a valid date, followed by a time zone at most.
+/// Returns whether `value` is a valid date with an optional time zone suffix.
 pub(super) fn is_date(value: &str, format: &str) -> bool {
     value.trim_start_matches(|c: char| c.is_ascii_digit()).len() <= 5 && date_time(value, format).is_some()
 }
 
-/// Lines as one text with single spaces. A line of a `full` length continues without one.
+/// Joins lines with spaces and collapses whitespace. No space is inserted after a line whose length is in
+/// `full_lengths`.
 pub(super) fn joined<'a>(lines: impl Iterator<Item = &'a str>, full: &[usize]) -> String {
     let mut text = String::new();
     for line in lines {
@@ -276,7 +278,7 @@ pub(super) fn joined<'a>(lines: impl Iterator<Item = &'a str>, full: &[usize]) -
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// A number in millionths. ISO 9735 allows a point or a comma before decimals, and nothing between thousands.
+/// Parses a decimal number into millionths. ISO 9735 allows a decimal point or comma, but no thousands separator.
 pub(super) fn millionths(text: &str) -> Option<u64> {
     let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let mut digits = whole.bytes().chain(fraction.bytes()).peekable();
@@ -288,7 +290,7 @@ pub(super) fn millionths(text: &str) -> Option<u64> {
 
 fn date_time(value: &str, format: &str) -> Option<DateTime> {
     let (digits, zone) = value.split_at(value.find(|c: char| !c.is_ascii_digit()).unwrap_or(value.len()));
-    // Senders mix up the formats, so the length decides wherever it can.
+    // Senders often give the wrong format code, so infer the format from the length where possible.
     let short_year = match digits.len() {
         6 | 10 => true,
         12 => matches!(format, "202" | "302"),

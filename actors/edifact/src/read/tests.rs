@@ -23,7 +23,7 @@ fn try_read(bytes: impl AsRef<[u8]>) -> Result<Interchange, ReadError> {
     read(bytes.as_ref(), &ReadOptions::default(), || [7; 16])
 }
 
-/// An interchange of one message with a correct envelope.
+/// Wraps one message in a valid interchange envelope.
 fn enveloped(identifier: &str, body: &str) -> String {
     let count = body.matches('\'').count() + 2;
     format!("UNB+UNOA:2+LINE+PORT+260301:1200+9'UNH+1+{identifier}'{body}UNT+{count}+1'UNZ+1+9'")
@@ -44,7 +44,7 @@ fn codes(findings: &[Finding]) -> Vec<String> {
         .collect()
 }
 
-/// What a file declares, apart from its digest.
+/// Returns each container number with its manifest, without the document digest.
 fn content(bytes: impl AsRef<[u8]>) -> Vec<(String, Manifest)> {
     let items = try_read(bytes)
         .unwrap()

@@ -1,4 +1,5 @@
-//! From the bytes of a file to UTF-8 with the default service characters and no line breaks, which is what the parser takes.
+//! Decodes and normalises a file for the parser, which expects UTF-8, the default service characters and no line
+//! breaks.
 
 use std::borrow::Cow;
 
@@ -9,12 +10,12 @@ use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use super::notes::Notes;
 use crate::error::ReadError;
 
-/// Segments with names or free text, in which senders forget to release an apostrophe.
+/// Segments with names or free text, in which senders often forget to escape apostrophes.
 const WITH_TEXT: [&str; 6] = ["FTX", "NAD", "TDT", "PCI", "LOC", "CTA"];
 
 const ESCAPE: u8 = 0x1b;
 
-/// The service characters in force.
+/// An interchange's service characters: its separators and its release (escape) character.
 #[derive(Debug, Clone, Copy)]
 struct Service {
     component: char,
@@ -32,7 +33,7 @@ impl Service {
         repetition: '*',
         terminator: '\'',
     };
-    /// The information separators, which level B has by default.
+    /// Syntax level B defaults to the ASCII information separators.
     const LEVEL_B: Self = Self {
         component: '\u{1f}',
         element: '\u{1d}',
@@ -41,7 +42,7 @@ impl Service {
         terminator: '\u{1c}',
     };
 
-    /// Those of an interchange without UNA.
+    /// Infers the service characters of an interchange that has no UNA segment.
     fn implied(text: &str, notes: &mut Notes) -> Self {
         if text.chars().nth(3) == Some(Self::LEVEL_B.element) {
             return Self::LEVEL_B;
@@ -64,7 +65,7 @@ impl Service {
         }
     }
 
-    /// Those that follow the letters `UNA`, and the text after them.
+    /// Parses the service characters that follow the `UNA` tag, and returns them with the remaining text.
     fn advised<'a>(text: &'a str, notes: &mut Notes) -> Result<(Self, &'a str), ReadError> {
         let mut rest = text.chars();
         let mut next = || {
@@ -114,7 +115,7 @@ impl Service {
         [self.component, self.element, self.repetition, self.terminator].contains(&c) || Some(c) == self.release
     }
 
-    /// Whether the text begins like a segment, or like one with a damaged tag.
+    /// Returns whether `text` looks like the start of a segment, allowing for a damaged tag.
     fn begins_segment(self, text: &str) -> bool {
         let text = text.trim_start_matches(is_padding);
         let head: Vec<char> = text.chars().filter(|c| !is_line_break(*c)).take(4).collect();
@@ -132,23 +133,24 @@ fn is_line_break(c: char) -> bool {
     matches!(c, '\r' | '\n')
 }
 
-/// What may surround segments: white space, the filling of fixed records, DOS's end of file, and the marks of joined files.
+/// Matches characters allowed between segments: whitespace, NUL padding of fixed-length records, the DOS end-of-file
+/// marker, and byte-order marks of concatenated files.
 fn is_padding(c: char) -> bool {
     c.is_whitespace() || matches!(c, '\0' | '\u{1a}' | '\u{feff}')
 }
 
-/// Whether a text begins with a service string advice, an interchange header or a message header.
+/// Returns whether `text` starts with a service string advice (UNA), interchange header (UNB) or message header (UNH).
 pub(super) fn begins_interchange(text: &str) -> bool {
     let text = text.trim_start_matches(is_padding);
     match (text.get(..3), text.get(3..)) {
         (Some("UNB" | "UNH"), Some(rest)) => rest.starts_with(['+', Service::LEVEL_B.element]),
-        // A table may begin with a word such as UNALLOCATED.
+        // A CSV file may begin with a word such as UNALLOCATED.
         (Some("UNA"), Some(rest)) => rest.chars().take(4).filter(|c| !c.is_alphanumeric()).count() == 4,
         _ => false,
     }
 }
 
-/// The syntax identifier of each UNB.
+/// Returns the syntax identifier (character set) of each UNB segment.
 fn identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
     let headers = bytes
         .windows(8)
@@ -157,7 +159,8 @@ fn identifiers(bytes: &[u8]) -> impl Iterator<Item = &str> {
     words.filter(|word| word.starts_with("UNO") || *word == "KECA")
 }
 
-/// The characters of a file. Valid UTF-8 is taken as such whatever UNB says: other encodings hardly ever look like it.
+/// Decodes a file to text. Valid UTF-8 overrides the character set in UNB, because other encodings are rarely valid
+/// UTF-8.
 pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, str>, ReadError> {
     let marked = Marked::of(bytes);
     if marked.mark > 0 {
@@ -168,7 +171,7 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
         );
     }
     let identifier = identifiers(bytes).next().unwrap_or_default();
-    // ISO 2022 switches character sets within seven bits, and so passes for UTF-8.
+    // ISO 2022 is a seven-bit encoding with escape sequences, so it is also valid UTF-8 and must be checked first.
     if identifier == "UNOX" && bytes.contains(&ESCAPE) {
         let japanese = encoding_rs::ISO_2022_JP.decode_without_bom_handling_and_without_replacement(bytes);
         return japanese.ok_or_else(|| ReadError::Encoding("of UNOX, only ISO-2022-JP is read".to_owned()));
@@ -186,7 +189,7 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
             "its interchanges have different character sets".to_owned(),
         ));
     }
-    // Windows-1252 has all letters of ISO 8859-1, and is what senders mean by it.
+    // Senders that declare ISO 8859-1 usually use Windows-1252, which includes all its letters.
     let western = || encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0;
     match (identifier, Charset::from_syntax_identifier(identifier)) {
         ("UNOW" | "UNOY", _) => Err(not_unicode),
@@ -214,7 +217,8 @@ pub(super) fn decode<'a>(bytes: &'a [u8], notes: &mut Notes) -> Result<Cow<'a, s
     }
 }
 
-/// The segments with `:`, `+`, `?` and `'` as service characters. Line breaks are no data: gateways wrap records anywhere.
+/// Rewrites the text to use `:`, `+`, `?` and `'` as service characters. Drops line breaks, because gateways wrap
+/// records at arbitrary positions.
 pub(super) fn normalise(text: &str, notes: &mut Notes) -> Result<String, ReadError> {
     let mut out = String::with_capacity(text.len());
     let mut rest = text.trim_matches(is_padding);
@@ -234,7 +238,7 @@ pub(super) fn normalise(text: &str, notes: &mut Notes) -> Result<String, ReadErr
     }
 }
 
-/// Copies one segment and returns what follows it.
+/// Appends one normalised segment to `out` and returns the remaining text.
 fn copy_segment<'a>(text: &'a str, service: Service, out: &mut String, notes: &mut Notes) -> &'a str {
     let start = out.len();
     let literal = |c: char, out: &mut String| {
@@ -263,7 +267,8 @@ fn copy_segment<'a>(text: &'a str, service: Service, out: &mut String, notes: &m
             literal(c, out);
         } else if Some(c) == service.release {
             let mut after = rest.trim_start_matches(is_line_break).chars();
-            // A text that ends in a question mark would swallow the segment on the next line.
+            // Treat a trailing question mark as literal. Otherwise it would escape the terminator and absorb the next
+            // line's segment.
             let ends_line = |after: &str| after.starts_with(is_line_break) && service.begins_segment(after);
             match after.next().filter(|next| service.is_service(*next)) {
                 Some(next) if !(next == service.terminator && ends_line(after.as_str())) => {

@@ -1,11 +1,11 @@
-//! What the unread part of a segment can be. Only the lists here keep something from being reported.
+//! Classifies the unread content of a segment. Everything is reported unless a rule in this module exempts it.
 
 use portcullis_documents::unread::{Relevance, is_phrase, is_prose, words};
 
 use super::fields::is_code_word;
 use super::segment::{Segment, Use};
 
-/// Places, telephone numbers and separators of sections.
+/// Segments with locations, telephone numbers and section separators.
 const IRRELEVANT: [&str; 3] = ["LOC", "COM", "UNS"];
 /// Segments whose remaining codes, references and numbers do not affect screening. Words in them are still reported.
 const ADMINISTRATIVE: [&str; 33] = [
@@ -14,7 +14,7 @@ const ADMINISTRATIVE: [&str; 33] = [
     "TSR",
 ];
 
-/// The most relevant content of a segment that was not read.
+/// Returns the highest relevance of any unread content in the segment.
 pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
     let mut most = if segment.is_left_unused() {
         Relevance::Value
@@ -38,9 +38,9 @@ pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
 fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relevance {
     let when = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
     match (tag, place) {
-        // Dangerous goods where no reader expects them.
+        // A UN number in a position where the message reader does not expect one.
         ("DGS", (2, 0)) if how == Use::Unread => Relevance::Text,
-        // Vessels and vehicles are collected whatever their stage.
+        // Vessel and vehicle identifiers are collected separately, for every transport stage.
         ("TDT", (7, 0..=4)) => Relevance::Irrelevant,
         // Labels of documents, packages, equipment types, modes of transport, sealing parties, handling and damage.
         ("BGM" | "HAN", (0, _))
@@ -53,13 +53,13 @@ fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relev
         ("RFF", (0, 1..=4)) | ("BGM" | "CNI" | "DOC" | "EQA" | "NAD" | "CTA" | "TDT", (1, 0)) | ("TDT", (4 | 5, 0)) => {
             when(is_phrase(text), Relevance::Text)
         }
-        // A single word in place of a date is set aside.
+        // A single word in place of a date is collected separately for screening.
         ("DTM", _) => when(is_phrase(text), Relevance::Text),
         ("FTX", (3, _)) => when(words(text).next().is_some(), Relevance::Text),
         _ if is_prose(text) => Relevance::Text,
         _ if how == Use::Code || ADMINISTRATIVE.contains(&tag) => Relevance::Irrelevant,
         ("MEA", (2, 1)) | ("MOA", (0, 1)) => Relevance::Value,
-        // Their qualifiers, code lists and agencies.
+        // Short values in these segments are qualifiers, code lists or agency codes.
         ("MEA" | "MOA" | "CST" | "PIA", _) => when(text.len() > 3, Relevance::Value),
         _ => Relevance::Value,
     }

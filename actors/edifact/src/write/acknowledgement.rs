@@ -1,39 +1,40 @@
-//! CONTRL and APERAK: whether a file could be read, and what became of its messages. Neither is ever a release.
+//! Writes acknowledgements. CONTRL reports whether a file could be parsed, and APERAK reports the result of each
+//! message. Neither releases a container.
 
 use super::{Outgoing, Segments, Syntax, field, minute};
 use crate::error::ReadError;
 use crate::interchange::Envelope;
 
-/// The most errors that one APERAK lists.
+/// Maximum number of errors in one APERAK.
 const ERRORS_MAX: usize = 999;
-/// The most texts that the head of an APERAK can have.
+/// Maximum number of free-text remarks in an APERAK header.
 const REMARKS_MAX: usize = 9;
 
-/// Why an interchange is rejected, as far as code list 0085 tells reasons apart.
+/// The reason for rejecting an interchange. Each variant maps to a code in list 0085.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyntaxFault {
-    /// Its end is missing.
+    /// The interchange is truncated.
     Truncated,
-    /// It has a message of a type that is not read.
+    /// A message has an unsupported type.
     UnsupportedMessage,
-    /// Its bytes are outside its character set.
+    /// Some bytes are invalid in the declared character set.
     InvalidCharacters,
-    /// It has no message.
+    /// The interchange contains no messages.
     Empty,
-    /// The sender is not the partner.
+    /// The sender does not match the configured partner.
     UnknownSender,
-    /// It is marked as a test.
+    /// The interchange is marked as a test.
     Test,
-    /// Anything else.
+    /// Any other error.
     Unspecified,
-    /// It is addressed to somebody else.
+    /// The interchange is addressed to another recipient.
     OtherRecipient,
 }
 
-/// What became of a message.
+/// The result of processing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// All of it was applied.
+    /// The whole message was applied.
     Accepted,
     /// Some containers were refused.
     Partly,
@@ -44,22 +45,22 @@ pub enum Verdict {
 /// The response to one message, or to a file whose messages could not be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Acknowledgement {
-    /// The document number of the message, else the reference of the interchange; may be empty.
+    /// The message's document number, falling back to the interchange reference. May be empty.
     pub reference: String,
-    /// What became of it.
+    /// The processing result.
     pub verdict: Verdict,
     /// Deviations that were tolerated.
     pub remarks: Vec<String>,
-    /// What was refused.
+    /// Errors for rejected containers or for the whole message.
     pub errors: Vec<ContainerError>,
 }
 
-/// One refusal.
+/// An error reported in an APERAK.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ContainerError {
-    /// The container number as written; empty if the refusal concerns the whole message.
+    /// The container number as received. Empty if the error applies to the whole message.
     pub container: String,
-    /// Why, and what to do.
+    /// The cause of the error and how to fix it.
     pub reason: String,
 }
 
@@ -79,7 +80,8 @@ impl From<&ReadError> for SyntaxFault {
     }
 }
 
-/// A CONTRL that acknowledges or rejects the interchange with the header `received`, which must have a reference.
+/// Writes a CONTRL that accepts or rejects an interchange. `received` is that interchange's header and must have a
+/// reference.
 pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFault>) -> Vec<u8> {
     let (action, code) = match fault {
         None => ("7", ""),
@@ -121,7 +123,7 @@ pub fn contrl(envelope: &Outgoing, received: &Envelope, fault: Option<SyntaxFaul
     segments.end()
 }
 
-/// An interchange with one APERAK D.00B for each acknowledgement.
+/// Writes an interchange with one APERAK D.00B message per acknowledgement.
 pub fn aperak(envelope: &Outgoing, acknowledgements: &[Acknowledgement]) -> Vec<u8> {
     let mut segments = Segments::begin(envelope);
     for one in acknowledgements {

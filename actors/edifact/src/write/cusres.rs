@@ -1,4 +1,4 @@
-//! CUSRES D.96B: holds and releases. A report has no field for a reason, so none can reach a terminal.
+//! Writes holds and releases as CUSRES D.96B. Reports have no reason field, so reasons cannot leak to a terminal.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,24 +8,24 @@ use portcullis_domain::equipment::EquipmentId;
 
 use super::{Outgoing, Segments, field, minute};
 
-/// What a terminal is told about a container.
+/// A container's status as reported to a terminal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Status {
     /// Announced, and not yet selected or released.
     Pending,
-    /// It has to go through a lane.
+    /// Must be scanned on a lane.
     Scan,
-    /// An officer has to review its documents or its scan.
+    /// Waiting for an officer to review the documents or the scan.
     Review,
-    /// It is selected for a physical examination.
+    /// Selected for a physical examination.
     Examination,
     /// Held or seized.
     Detained,
     /// Portcullis lifts its hold. This is not customs clearance.
     Released,
-    /// Scanned on an observe-only lane: the port's other process decides.
+    /// Scanned on an observe-only lane. The decision is left to the port's existing process.
     Observed,
-    /// Its announcement is withdrawn, so an earlier release no longer holds.
+    /// The announcement was withdrawn, which invalidates any earlier release.
     Withdrawn,
 }
 
@@ -37,7 +37,7 @@ pub struct StatusCode(String);
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct CodeTable(BTreeMap<Status, StatusCode>);
 
-/// How a partner wants its CUSRES.
+/// Partner-specific CUSRES settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CusresProfile {
     /// The document name code of BGM.
@@ -48,14 +48,14 @@ pub struct CusresProfile {
     pub container_qualifier: String,
 }
 
-/// One status of one container.
+/// A status update for one container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusReport {
-    /// The container.
+    /// The container number.
     pub equipment: EquipmentId,
-    /// Its inspection number.
+    /// The inspection number.
     pub inspection: u64,
-    /// Its status in the partner's terms.
+    /// The partner's code for the status.
     pub code: StatusCode,
 }
 
@@ -72,7 +72,7 @@ impl Status {
         Self::Withdrawn,
     ];
 
-    /// Its key in a code table.
+    /// Returns the status's key in a code table.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Pending => "pending",
@@ -86,7 +86,7 @@ impl Status {
         }
     }
 
-    /// Whether it lifts the hold.
+    /// Returns whether this status lifts the hold.
     pub fn lifts_hold(self) -> bool {
         matches!(self, Self::Released | Self::Observed)
     }
@@ -115,10 +115,10 @@ impl fmt::Display for StatusCode {
 }
 
 impl CodeTable {
-    /// The codes of UN list 7365, with these in their place.
+    /// Creates a table in which `codes` override the defaults from UN code list 7365.
     ///
     /// # Errors
-    /// Refuses a table in which a hold has the code of a release.
+    /// Fails if a hold status has the same code as `Released`.
     pub fn new(codes: BTreeMap<Status, StatusCode>) -> Result<Self, String> {
         let table = Self(codes);
         for hold in Status::ALL.into_iter().filter(|status| !status.lifts_hold()) {
@@ -133,7 +133,7 @@ impl CodeTable {
         Ok(table)
     }
 
-    /// The code of a status. One that the table leaves out follows the status that it is a case of.
+    /// Returns the code for `status`. Without an override, falls back to a more general status or to the standard code.
     pub fn code(&self, status: Status) -> StatusCode {
         let standard = |code: &str| StatusCode(code.to_owned());
         self.0.get(&status).cloned().unwrap_or_else(|| match status {
@@ -157,13 +157,13 @@ impl Default for CusresProfile {
     }
 }
 
-/// An interchange with one message for each report: GIS and EQD repeat independently, so several in one message would not say
-/// which status is whose.
+/// Writes an interchange with one message per report. GIS and EQD repeat independently, so a combined message could not
+/// link each status to its container.
 pub fn cusres(envelope: &Outgoing, profile: &CusresProfile, reports: &[StatusReport]) -> Vec<u8> {
     cusres_with_instructions(envelope, profile, reports.iter().map(|report| (report, "")))
 }
 
-/// Like [`cusres`], with each container's instruction in an `FTX` segment for handling instructions. An empty one is left out.
+/// Like [`cusres`], but adds each container's handling instruction as an `FTX` segment. Empty instructions are omitted.
 pub fn cusres_with_instructions<'a>(
     envelope: &Outgoing,
     profile: &CusresProfile,

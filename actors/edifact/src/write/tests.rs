@@ -121,7 +121,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_text_adds_a_segment_or_an_element(text in "('|\\+|:|\\?|\n|GIS\\+4'|UNZ|[ -~]|\\PC){1,200}") {
+    fn text_cannot_inject_segments_or_elements(text in "('|\\+|:|\\?|\n|GIS\\+4'|UNZ|[ -~]|\\PC){1,200}") {
         let bytes = aperak(&outgoing(Syntax::Unoc), &rejection(&text));
         let decoded = Charset::UnoC.decode(&bytes).unwrap();
         let segments: Vec<_> = edifact_rs::from_bytes(decoded.as_bytes()).map(Result::unwrap).collect();

@@ -1,4 +1,4 @@
-//! Sensors that share their errors: the joint d', and what becomes of a sum that ignores the sharing.
+//! Sensors with correlated errors: their joint d', and the error rates of a sum that assumes independence.
 
 use portcullis_detectors::linear_algebra::Cholesky;
 
@@ -11,19 +11,19 @@ pub struct Correlation {
     factor: Cholesky,
 }
 
-/// A matrix that no set of scores can have as correlations.
+/// The matrix is not a valid correlation matrix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the correlations are inconsistent (the matrix must be symmetric and positive definite with a unit \
      diagonal; the first violation is in row {row}); move them closer to 0"
 )]
 pub struct NotPositiveDefinite {
-    /// First row, from 0, at which it shows.
+    /// Zero-based index of the first invalid row.
     pub row: usize,
 }
 
 impl Correlation {
-    /// Checks and takes a matrix, row by row.
+    /// Validates and factorises a matrix given as rows.
     pub fn new(rows: Vec<Vec<f64>>) -> Result<Self, NotPositiveDefinite> {
         let size = rows.len();
         for (i, row) in rows.iter().enumerate() {
@@ -38,23 +38,23 @@ impl Correlation {
         Ok(Self { rows, factor })
     }
 
-    /// `size` sensors, each pair with the same correlation.
+    /// Creates a matrix for `size` sensors in which every pair has correlation `rho`.
     pub fn uniform(size: usize, rho: f64) -> Result<Self, NotPositiveDefinite> {
         let row = |i: usize| (0..size).map(|j| if i == j { 1.0 } else { rho }).collect();
         Self::new((0..size).map(row).collect())
     }
 
-    /// How many sensors it is about.
+    /// Returns the number of sensors.
     pub fn size(&self) -> usize {
         self.rows.len()
     }
 
-    /// Correlation of sensors `i` and `j`; 0 for sensors it does not know.
+    /// Returns the correlation of sensors `i` and `j`, or 0 if an index is out of range.
     pub fn of(&self, i: usize, j: usize) -> f64 {
         self.rows.get(i).and_then(|row| row.get(j)).copied().unwrap_or(0.0)
     }
 
-    /// The matrix of some of the sensors, in the order given; a part of a positive definite matrix is one too.
+    /// Returns the submatrix for `sensors`, in the given order. A principal submatrix is always positive definite.
     pub fn part(&self, sensors: &[usize]) -> Result<Self, NotPositiveDefinite> {
         Self::new(
             sensors
@@ -64,25 +64,25 @@ impl Correlation {
         )
     }
 
-    /// Independent standard normal values made dependent: L z.
+    /// Transforms independent standard normal values z into correlated values L z.
     pub fn mix(&self, independent: &[f64]) -> Vec<f64> {
         self.factor.rows().iter().map(|line| dot(line, independent)).collect()
     }
 
-    /// R^-1 v, by forward and backward substitution.
+    /// Computes R^-1 v by forward and backward substitution.
     pub fn solve(&self, v: &[f64]) -> Vec<f64> {
         self.factor.solve(v)
     }
 
-    /// d' of the best joint use of all sensors: sqrt(d^T R^-1 d).
+    /// Returns the d' of the optimal combination of all sensors: sqrt(d^T R^-1 d).
     pub fn joint_d_prime(&self, d_primes: &[f64]) -> f64 {
         libm::sqrt(dot(d_primes, &self.solve(d_primes)))
     }
 
-    /// What happens to the sum of log-likelihood ratios that takes the sensors for independent.
+    /// Returns the claimed and actual rates when log-likelihood ratios are summed as if the sensors were independent.
     ///
-    /// The sum is proportional to d^T x. It believes in variance d^T d, its real variance is d^T R d, and a threat moves
-    /// it by d^T d either way.
+    /// The sum is proportional to d^T x. Its assumed variance is d^T d and its actual variance is d^T R d. A threat
+    /// shifts its mean by d^T d in both cases.
     pub fn naive_sum(&self, d_primes: &[f64], claimed_false_positive: f64) -> NaiveSum {
         let believed = dot(d_primes, d_primes);
         let real: f64 = self
@@ -101,18 +101,18 @@ impl Correlation {
     }
 }
 
-/// Claimed and real rates of a sum that ignores dependence.
+/// Claimed and actual rates of a sum that ignores correlation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct NaiveSum {
-    /// The detection it claims.
+    /// The detection probability if the sensors were independent.
     pub claimed_pd: f64,
-    /// Its real false-positive rate.
+    /// The actual false positive rate.
     pub false_positive: f64,
-    /// Its real detection.
+    /// The actual detection probability.
     pub pd: f64,
 }
 
-/// Of as many elements as both have.
+/// Returns the dot product, ignoring extra elements of the longer slice.
 pub(crate) fn dot(a: &[f64], b: &[f64]) -> f64 {
     a.iter().zip(b).map(|(a, b)| a * b).sum()
 }

@@ -1,27 +1,30 @@
-//! Boxes that one sensor cannot see, and two ways to keep book on them.
+//! Detection probability when some containers are shielded from one sensor, under two ways of scoring that sensor.
 
 use super::normal::{cdf, tail};
 
-/// What the sensor that could not see contributes.
+/// How a sensor is scored on a container that is shielded from it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hidden {
-    /// Nothing: a likelihood ratio of 1. Right.
+    /// No evidence: a likelihood ratio of 1. This is the correct treatment.
     SaysNothing,
-    /// What it would say of an average innocent box: -d'^2 / 2 nats. Wrong, and what reading "no alarm" as "clear" does.
+    /// The score of an average compliant container: -d'^2 / 2 nats. Models the mistake of treating "no alarm" as
+    /// "clear".
     ReadAsClear,
 }
 
-/// Detection over all boxes at a common threshold on the log-likelihood ratio that gives `false_positive` over all boxes.
+/// Returns the overall detection probability at the single log-likelihood-ratio threshold that gives an overall rate of
+/// `false_positive`.
 ///
-/// A share `hidden` of boxes, threat or not, hides from the sensor with `d_prime`; the others have d' `rest` for them,
-/// independently. The threshold is found by bisection.
+/// A fraction `shielded_share` of containers, with or without a threat, is shielded from the sensor with `d_prime`. The
+/// other sensors are independent of it and have a combined d' of `other_d_prime`. The threshold is found by bisection.
 pub fn hidden_pd(d_prime: f64, rest: f64, hidden: f64, reading: Hidden, false_positive: f64) -> f64 {
     let joint = libm::sqrt(d_prime * d_prime + rest * rest);
     let shift = match reading {
         Hidden::SaysNothing => 0.0,
         Hidden::ReadAsClear => d_prime * d_prime / 2.0,
     };
-    // A log-likelihood ratio is normal with mean -+ d'^2 / 2 and deviation d'.
+    // The log-likelihood ratio is normal with standard deviation d' and mean -d'^2 / 2 (compliant) or +d'^2 / 2
+    // (threat).
     let false_positives = |t: f64| {
         (1.0 - hidden) * tail((t + joint * joint / 2.0) / joint) + hidden * tail((t + shift + rest * rest / 2.0) / rest)
     };
@@ -47,7 +50,7 @@ mod tests {
     fn the_table_of_boxes_that_cannot_be_seen_comes_out() {
         let row =
             |reading| [0.0, 0.05, 0.10, 0.20, 0.30].map(|hidden| 1000.0 * hidden_pd(2.836, 1.1, hidden, reading, 0.10));
-        // In thousandths; the table shows hundredths, and halves where it says so.
+        // Values are in thousandths. The reference table is rounded to 0.01, or in places to 0.005.
         for (value, shown) in row(Hidden::SaysNothing)
             .into_iter()
             .zip([960.0, 945.0, 925.0, 880.0, 830.0])

@@ -1,40 +1,40 @@
-//! What one more look is worth.
+//! The expected value of taking one more measurement (value of information).
 
 use super::normal::{cdf, tail};
 
-/// Costs in one unit of the port's choice.
+/// Costs, all in the same arbitrary unit.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Costs {
-    /// A threat that is released.
+    /// Cost of releasing a threat.
     pub miss: f64,
-    /// An innocent container that is held.
+    /// Cost of holding a compliant container.
     pub needless: f64,
-    /// The look itself, with its time and queue.
+    /// Cost of the measurement, including its duration and queueing.
     pub look: f64,
 }
 
-/// One look with a sensor, before it is taken.
+/// The expected costs and benefit of one additional sensor measurement.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Look {
-    /// Expected cost of the best action without it.
+    /// Expected cost of the best action without the measurement.
     pub cost_now: f64,
-    /// Score from which on the container is held, after it.
+    /// The container is held if the measured score reaches this threshold.
     pub threshold: f64,
-    /// False positives at the threshold.
+    /// False positive rate at the threshold.
     pub false_positive: f64,
-    /// Detection at the threshold.
+    /// Detection probability at the threshold.
     pub pd: f64,
-    /// Expected cost of the best action after it, without its own cost.
+    /// Expected cost of the best action after the measurement, excluding the cost of measuring.
     pub cost_after: f64,
-    /// What it is worth: take it if this is positive.
+    /// Expected net saving. The measurement is worthwhile if this is positive.
     pub value: f64,
 }
 
 impl Look {
-    /// With probability `prior` of a threat, and a sensor with `d_prime`.
+    /// Evaluates a measurement by a sensor with `d_prime`, given a `prior` probability of a threat.
     ///
-    /// Threshold x = (ln((1 - p) c_needless / (p c_miss)) + d'^2 / 2) / d': where the likelihood ratio makes both actions
-    /// cost the same.
+    /// The threshold is the score at which holding and releasing have equal expected cost: x = (ln((1 - p) c_needless /
+    /// (p c_miss)) + d'^2 / 2) / d'.
     pub fn at(prior: f64, d_prime: f64, costs: Costs) -> Self {
         let cost_now = (prior * costs.miss).min((1.0 - prior) * costs.needless);
         let ratio = (1.0 - prior) * costs.needless / (prior * costs.miss);

@@ -1,4 +1,4 @@
-//! What sensors with bell-shaped scores of equal spread can reach (the equal-variance binormal model).
+//! Theoretical sensor performance under the equal-variance binormal model.
 //!
 //! A sensor's score is normal with standard deviation 1; a threat moves its mean by d' (in standard deviations). Then
 //! Pd = Phi(d' - z(1 - FP)). Everything here is a pure function; probabilities lie between 0 and 1.

@@ -7,13 +7,13 @@ pub fn cdf(x: f64) -> f64 {
     0.5 * libm::erfc(-x / SQRT_2)
 }
 
-/// 1 - Phi(x), exact in the far tail too.
+/// 1 - Phi(x), computed without losing precision in the far tail.
 pub fn tail(x: f64) -> f64 {
     0.5 * libm::erfc(x / SQRT_2)
 }
 
-/// z(p): the value that a standard normal one stays below with probability `p`. Minus infinity at 0, infinity at 1, NaN
-/// outside.
+/// z(p): the inverse of the standard normal CDF. Returns minus infinity at 0, infinity at 1, and NaN outside that
+/// range.
 ///
 /// Acklam's rational approximation (relative error 1.2e-9), then one step of Halley's method on `erfc`.
 pub fn quantile(p: f64) -> f64 {
@@ -26,7 +26,7 @@ pub fn quantile(p: f64) -> f64 {
     if p == 1.0 {
         return f64::INFINITY;
     }
-    // By symmetry only the lower half is needed, where `erfc` keeps its digits.
+    // Reflect into the lower half, where `erfc` retains full precision.
     if p > 0.5 {
         return -quantile(1.0 - p);
     }
@@ -36,7 +36,7 @@ pub fn quantile(p: f64) -> f64 {
     x - step / (1.0 + x * step / 2.0)
 }
 
-/// For 0 < p <= 0.5.
+/// Acklam's approximation of the quantile, for 0 < p <= 0.5.
 fn acklam(p: f64) -> f64 {
     const A: [f64; 6] = [
         -3.969_683_028_665_376e1,

@@ -1,4 +1,4 @@
-//! Rates of one score, base rates, and how many positives a guarantee needs.
+//! Detection metrics for a single score, the effect of base rates, and sample sizes for a miss-rate guarantee.
 
 use super::normal::{cdf, quantile};
 
@@ -7,12 +7,12 @@ pub fn pd(d_prime: f64, false_positive: f64) -> f64 {
     cdf(d_prime + quantile(false_positive))
 }
 
-/// Area under the curve of Pd over FP: Phi(d' / sqrt 2).
+/// Area under the ROC curve: Phi(d' / sqrt 2).
 pub fn auc(d_prime: f64) -> f64 {
     cdf(d_prime / std::f64::consts::SQRT_2)
 }
 
-/// The d' of a sensor that detects `pd` at `false_positive`: z(Pd) - z(FP).
+/// The d' of a sensor with detection probability `pd` at the rate `false_positive`: z(Pd) - z(FP).
 pub fn d_prime(pd: f64, false_positive: f64) -> f64 {
     quantile(pd) - quantile(false_positive)
 }
@@ -22,21 +22,21 @@ pub fn decibans(ratio: f64) -> f64 {
     10.0 * libm::log10(ratio)
 }
 
-/// Share of true positives among all positives (Bayes).
+/// Positive predictive value: the fraction of all positives that are true positives, by Bayes' rule.
 pub fn ppv(pd: f64, false_positive: f64, prevalence: f64) -> f64 {
     let caught = pd * prevalence;
     caught / (caught + false_positive * (1.0 - prevalence))
 }
 
-/// Conformal risk control on the miss rate (arXiv 2208.02814): the most misses among `n` positives with
-/// (missed + 1) / (n + 1) <= alpha; none if n is too small for any guarantee.
+/// Returns the largest number of misses among `n` positives such that (missed + 1) / (n + 1) <= alpha, or `None` if `n`
+/// is too small for any guarantee. This is conformal risk control (arXiv 2208.02814) applied to the miss rate.
 pub fn misses_allowed(n: u64, alpha: f64) -> Option<u64> {
-    // A relative 1e-12 keeps products such as 0.05 x 20, which are whole on paper, whole here.
+    // The relative tolerance of 1e-12 stops exact integer products, such as 0.05 x 20, from being rounded down.
     let most = (alpha * (n as f64 + 1.0) * (1.0 + 1e-12)).floor();
     (most >= 1.0).then(|| (most as u64 - 1).min(n))
 }
 
-/// The least number of positives with which a miss rate of `alpha` can be guaranteed at all: 1 / alpha - 1.
+/// Returns the minimum number of positives needed to guarantee a miss rate of `alpha`: 1 / alpha - 1.
 pub fn positives_needed(alpha: f64) -> u64 {
     (1.0 / alpha * (1.0 - 1e-12)).ceil() as u64 - 1
 }
@@ -85,7 +85,7 @@ mod tests {
             shows(pd(d, 0.05), at_5);
             shows(pd(d, 0.10), at_10);
         }
-        // Unrounded, X-ray recognition has 2.836, with which the manifest makes 3.04.
+        // Combining the unrounded X-ray d' of 2.836 with the manifest gives 3.04.
         shows(joint(&[d_prime(0.90, 0.06), 1.1]), "3.04");
     }
 
@@ -94,7 +94,7 @@ mod tests {
         shows(decibans(9.5), "9.8");
         shows(100.0 * ppv(0.95, 0.10, 0.001), "0.94");
         shows(100.0 * ppv(0.95, 0.10, 0.01), "8.8");
-        // The page computes with the rounded figure.
+        // The reference values were computed from the rounded d'.
         let target = 2.93;
         for (fp, detected, rare, common) in [
             (0.01, "0.73", "0.07", "0.42"),

@@ -1,31 +1,32 @@
-//! The sequential test: look until enough is known (Wald's SPRT).
+//! Wald's sequential probability ratio test (SPRT), which takes measurements ("looks") until the evidence crosses a
+//! bound.
 
 use super::normal::quantile;
 use crate::noise::Noise;
 
-/// A sequential test between "clear" and "threat" by looks that are independent of each other.
+/// A sequential test that classifies a container as clear or as a threat from independent measurements.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Sequential {
-    /// Allowed probability of calling a clear box a threat.
+    /// Target false positive rate.
     pub alpha: f64,
-    /// Allowed probability of calling a threat clear.
+    /// Target false negative rate.
     pub beta: f64,
-    /// d' of one look.
+    /// The d' of a single measurement.
     pub d_prime: f64,
 }
 
-/// How many looks a test takes on average.
+/// The mean number of measurements that a test takes.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct MeanLooks {
-    /// At a clear box.
+    /// Mean for clear containers.
     pub clear: f64,
-    /// At a threat.
+    /// Mean for containers with a threat.
     pub threat: f64,
 }
 
 impl Sequential {
-    /// Bounds on the summed log-likelihood ratio, nats: clear below the first, a threat above the second.
-    /// Wald: ln(beta / (1 - alpha)) and ln((1 - beta) / alpha).
+    /// Returns Wald's bounds on the summed log-likelihood ratio, in nats: ln(beta / (1 - alpha)) and ln((1 - beta) /
+    /// alpha). A sum below the first means clear, and a sum above the second means a threat.
     pub fn bounds(&self) -> (f64, f64) {
         (
             libm::log(self.beta / (1.0 - self.alpha)),
@@ -33,7 +34,7 @@ impl Sequential {
         )
     }
 
-    /// Mean looks by Wald's identity, which neglects that the last look overshoots the bound.
+    /// Returns the mean number of measurements by Wald's identity, ignoring the final overshoot of the bound.
     pub fn mean_looks(&self) -> MeanLooks {
         let (lower, upper) = self.bounds();
         let step = self.d_prime * self.d_prime / 2.0;
@@ -43,14 +44,15 @@ impl Sequential {
         }
     }
 
-    /// Looks that a test of fixed size needs for the same errors: ((z(1 - alpha) + z(1 - beta)) / d')^2.
+    /// Returns the number of measurements that a fixed-size test needs for the same error rates: ((z(1 - alpha) + z(1 -
+    /// beta)) / d')^2.
     pub fn fixed_looks(&self) -> f64 {
         let root = (quantile(self.alpha) + quantile(self.beta)) / self.d_prime;
         root * root
     }
 
-    /// Runs the test `boxes` times each on clear boxes and threats, whose looks correlate by `rho` (between 0 and 1) with
-    /// each other, and counts. At most `most` looks are taken; the sign decides then.
+    /// Simulates the test on `containers` clear containers and as many threats. Measurements of one container have
+    /// pairwise correlation `rho` (0 to 1). After `max_measurements`, the sign of the sum determines the result.
     pub fn simulate(&self, rho: f64, boxes: u32, most: u32, seed: u64) -> Simulated {
         let (lower, upper) = self.bounds();
         let run = |mean: f64, stream: u64| {
@@ -82,14 +84,14 @@ impl Sequential {
     }
 }
 
-/// What a simulated test did.
+/// The results of simulating a sequential test.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Simulated {
-    /// Mean looks, the overshoot of the last one included.
+    /// Mean number of measurements, including the effect of the final overshoot.
     pub looks: MeanLooks,
-    /// Share of clear boxes called threats.
+    /// Fraction of clear containers classified as threats.
     pub false_positive: f64,
-    /// Share of threats called clear.
+    /// Fraction of threats classified as clear.
     pub missed: f64,
 }
 
@@ -112,7 +114,7 @@ mod tests {
             format!("{upper:+.2} {:.1}", upper * 10.0 / std::f64::consts::LN_10),
             "+6.86 29.8"
         );
-        // The page shows -2.99 for -2.9947.
+        // The reference rounds -2.9947 to -2.99.
         assert_eq!(
             format!("{lower:.2} {:.1}", lower * 10.0 / std::f64::consts::LN_10),
             "-2.99 -13.0"

@@ -1,20 +1,20 @@
-//! Numbers as one of at most 256 bins, so that a split is looked for among few thresholds.
+//! Quantises feature values into at most 256 bins, which limits the number of split thresholds to search.
 
-/// Greatest number of bins of one feature.
+/// Maximum number of bins per feature.
 pub(super) const BINS: usize = 256;
 
-/// The upper ends of one feature's bins.
+/// The inclusive upper edges of one feature's bins.
 #[derive(Debug, Clone)]
 pub(super) struct Cuts(Vec<i32>);
 
 impl Cuts {
-    /// Ends between values that occur, with about the same number of rows in each bin.
+    /// Places edges between distinct values so that the bins hold roughly equal numbers of rows.
     pub(super) fn of(values: &[i32]) -> Self {
         let mut sorted = values.to_vec();
         sorted.sort_unstable();
         let mut cuts = Vec::new();
         let steps = sorted.windows(2).filter(|pair| pair.first() != pair.last()).count();
-        // With few values every one has its own bin; with many, a bin is closed when it holds its share.
+        // Give each distinct value its own bin if there are enough bins. Otherwise use equal-frequency bins.
         let per_bin = if steps < BINS {
             1
         } else {
@@ -25,7 +25,7 @@ impl Cuts {
             let &[low, high] = pair else { continue };
             filled += 1;
             if low != high && filled >= per_bin {
-                // Half way, so that a value between the two falls to the nearer one.
+                // Cut at the midpoint, so that an unseen value is binned with its nearer neighbour.
                 let middle = i64::from(low) + (i64::from(high) - i64::from(low)) / 2;
                 cuts.push(if low == i32::MIN { low } else { middle as i32 });
                 filled = 0;
@@ -35,17 +35,16 @@ impl Cuts {
         Self(cuts)
     }
 
-    /// The bin of a value.
+    /// Returns the index of the bin that contains `value`.
     pub(super) fn bin(&self, value: i32) -> u8 {
         self.0.partition_point(|cut| *cut < value) as u8
     }
 
-    /// The greatest value of a bin that is not the last.
+    /// Returns the inclusive upper edge of `bin`, or `i32::MAX` for the last bin.
     pub(super) fn threshold(&self, bin: usize) -> i32 {
         self.0.get(bin).copied().unwrap_or(i32::MAX)
     }
 
-    /// How many bins there are.
     pub(super) fn count(&self) -> usize {
         self.0.len() + 1
     }

@@ -1,6 +1,6 @@
-//! From scores to odds that come true: a slope and an offset, fitted on later outcomes (Platt scaling).
+//! Platt scaling: converts scores to calibrated log-odds, with a slope and offset fitted on held-out outcomes.
 
-/// Calibrated odds are `offset + slope * score`, all in natural-log odds.
+/// Maps a score to `offset + slope * score`. Input and output are natural log-odds.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Calibration {
     pub(crate) slope: f64,
@@ -8,17 +8,16 @@ pub(crate) struct Calibration {
 }
 
 impl Calibration {
-    /// Leaves scores as they are.
     pub(crate) const NONE: Self = Self {
         slope: 1.0,
         offset: 0.0,
     };
 
-    /// Fits slope and offset by Newton's method on the logistic loss; a little weight on the middle of the slope keeps it
-    /// finite when the scores separate the outcomes.
+    /// Fits the slope and offset by Newton's method on the logistic loss. A weak prior around a slope of 1 keeps the
+    /// fit finite when the classes are perfectly separable.
     ///
-    /// The slope stays between a quarter and two, so that more evidence never counts as less, and few outcomes do not make a
-    /// certainty of a guess. `margins` are what was known before, which stays as it is. `sampling` is how often each row counts.
+    /// The slope is clamped to 0.25..=2, which preserves the ranking and limits overconfidence on small samples.
+    /// `margins` are each row's prior log-odds and are not rescaled.
     pub(crate) fn fit(scores: &[f64], margins: &[f64], outcomes: &[bool], sampling: &[f64]) -> Self {
         let mut at = Self::NONE;
         for _ in 0..50 {
@@ -58,7 +57,7 @@ mod tests {
 
     #[test]
     fn scores_that_claim_too_much_are_drawn_in() {
-        // At a score of 2 and -2 three of four outcomes agree: odds of 3 instead of 7.4.
+        // Scores of 2 and -2 imply odds of 7.4, but are right only three times in four, which is odds of 3.
         let scores: Vec<f64> = (0..4000).map(|i| if i < 2000 { 2.0 } else { -2.0 }).collect();
         let outcomes: Vec<bool> = (0..4000).map(|i| (i < 2000) == (i % 4 != 0)).collect();
         let fitted = Calibration::fit(&scores, &[0.0; 4000], &outcomes, &[1.0; 4000]);

@@ -1,13 +1,13 @@
-//! One regression tree on gradients, grown where it helps most.
+//! Grows one regression tree on gradients, always splitting the leaf with the highest gain.
 
 use super::bins::{BINS, Cuts};
 
-/// Sum of gradients and sum of curvatures.
+/// The gradient and hessian of the loss, for one row or summed over several.
 pub(super) type Sums = [f64; 2];
-/// The sums of every bin of one feature.
+/// Gradient and hessian sums for each bin of one feature.
 type Histogram = [Sums; BINS];
 
-/// How a tree may grow.
+/// Size limits and regularisation for one tree.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
     pub(super) leaves: usize,
@@ -15,13 +15,13 @@ pub(super) struct Limits {
     pub(super) l2: f64,
 }
 
-/// The rows as bins, one list for each feature.
+/// Training data as bin indices, one column per feature.
 pub(super) struct Binned<'a> {
     pub(super) cuts: &'a [Cuts],
     pub(super) bins: &'a [Vec<u8>],
 }
 
-/// A node of a growing tree, with its value in natural-log odds before the learning rate.
+/// A tree node whose value is in natural log-odds, before the learning rate is applied.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Grown {
     pub(super) value: f64,
@@ -44,7 +44,7 @@ struct Leaf {
     best: Option<Candidate>,
 }
 
-/// Grows a tree on `rows`, asking only about `features`. `slopes` holds the gradient and curvature of every row.
+/// Grows a tree on `rows`, splitting only on `features`. `gradients` is indexed by row and covers the whole data set.
 pub(super) fn grow(
     data: &Binned<'_>,
     slopes: &[Sums],
@@ -135,7 +135,7 @@ fn value(sums: Sums, limits: Limits) -> f64 {
 }
 
 fn histograms(data: &Binned<'_>, slopes: &[Sums], rows: &[u32], features: &[usize]) -> Vec<Histogram> {
-    // Gathered once, so that each feature reads them in order.
+    // Gather the gradients once, so that the per-feature loops read them sequentially.
     let here: Vec<Sums> = rows.iter().map(|row| slopes[*row as usize]).collect();
     features
         .iter()
@@ -152,7 +152,7 @@ fn histograms(data: &Binned<'_>, slopes: &[Sums], rows: &[u32], features: &[usiz
         .collect()
 }
 
-/// The split with the greatest gain (Chen and Guestrin 2016, equation 7), if any gains.
+/// Returns the split with the highest positive gain, if any (Chen and Guestrin 2016, equation 7).
 fn best(data: &Binned<'_>, leaf: &Leaf, features: &[usize], limits: Limits) -> Option<Candidate> {
     let part = |sums: Sums| sums[0] * sums[0] / (sums[1] + limits.l2);
     let whole = part(leaf.sums);

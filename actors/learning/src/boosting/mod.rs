@@ -1,5 +1,5 @@
-//! Gradient boosting of decision trees on the logistic loss, with histograms (as XGBoost and LightGBM do it): what every learned
-//! model is made with.
+//! Histogram-based gradient boosting of decision trees on the logistic loss, as in XGBoost and LightGBM. All tree
+//! models are trained with this module.
 
 mod bins;
 mod calibrate;
@@ -14,57 +14,57 @@ use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 use self::bins::Cuts;
 use self::grow::{Binned, Grown, Limits, Sums, grow};
 
-/// Numbers of many rows: one list for each feature, one element for each row.
+/// Feature values, indexed as `matrix[feature][row]`.
 pub(crate) type Matrix = Vec<Vec<i32>>;
 
-/// How trees grow.
+/// Training hyperparameters.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Growth {
-    /// Decides which rows and features each tree sees.
+    /// Seed for row and feature subsampling.
     pub(crate) seed: u64,
-    /// Greatest number of trees.
+    /// Maximum number of trees.
     pub(crate) trees: usize,
-    /// Trees without a gain on other rows after which no more are tried.
+    /// Training stops after this many trees without an improvement in validation loss.
     pub(crate) patience: usize,
-    /// Share of its step that a tree may take.
+    /// Shrinkage factor applied to each tree.
     pub(crate) learning_rate: f64,
-    /// Greatest number of leaves of a tree.
+    /// Maximum number of leaves per tree.
     pub(crate) leaves: usize,
-    /// Least curvature of the loss in a leaf.
+    /// Minimum sum of hessians in a leaf.
     pub(crate) child_curvature: f64,
-    /// Draws the values of leaves to zero.
+    /// L2 regularisation of leaf values.
     pub(crate) l2: f64,
-    /// Share of the rows that each tree sees.
+    /// Fraction of rows sampled for each tree.
     pub(crate) row_share: f64,
-    /// Share of the features that each tree sees.
+    /// Fraction of features sampled for each tree.
     pub(crate) feature_share: f64,
 }
 
-/// Rows with what came of them.
+/// A labelled data set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Rows<'a> {
     pub(crate) matrix: &'a Matrix,
     pub(crate) outcomes: &'a [bool],
-    /// How much each counts.
+    /// Each row's weight in the loss.
     pub(crate) weights: &'a [f64],
-    /// Natural-log odds of each that are known without these numbers: trees say what they tell beyond that.
+    /// Each row's prior log-odds (natural log) from other sources. The trees fit only the residual.
     pub(crate) margins: &'a [f64],
 }
 
-/// What other rows than those that trees learn from decide.
+/// The tree count and calibration selected on a validation set.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Choice {
     pub(crate) trees: usize,
     pub(crate) calibration: Calibration,
 }
 
-/// How many trees from `early` do best on `later`, and how their scores become odds there. `progress` is told how many trees are
-/// done.
+/// Trains on `training`, then selects the tree count and fits the calibration on `validation`. `progress` receives the
+/// number of completed trees.
 pub(crate) fn choose(early: Rows<'_>, later: Rows<'_>, growth: &Growth, progress: &dyn Fn(u64)) -> Choice {
     choose_sampled(early, later, &vec![1.0; later.outcomes.len()], growth, progress)
 }
 
-/// Like [`choose`] for a biased sample: in the calibration, each row of `later` counts as often as `sampling` says.
+/// Like [`tune`], but for a biased sample: the calibration weights the validation rows by `sample_weights`.
 pub(crate) fn choose_sampled(
     early: Rows<'_>,
     later: Rows<'_>,
@@ -95,7 +95,7 @@ pub(crate) fn choose_sampled(
     }
 }
 
-/// Mean logistic loss, each row with its weight.
+/// Returns the weighted mean logistic loss.
 fn loss(scores: &[f64], base: f64, rows: Rows<'_>) -> f64 {
     let mut sum = 0.0;
     let mut all = 0.0;
@@ -108,18 +108,18 @@ fn loss(scores: &[f64], base: f64, rows: Rows<'_>) -> f64 {
     sum / all
 }
 
-/// Natural-log odds in milli-decibans.
+/// Converts natural log-odds to milli-decibans.
 pub(crate) const MILLI_DECIBANS: f64 = 10_000.0 * std::f64::consts::LOG10_E;
 
-/// A sum of trees in natural-log odds.
+/// An ensemble of trees whose outputs sum to natural log-odds.
 #[derive(Debug, Clone)]
 pub(crate) struct Boosted {
-    /// Odds of all rows.
+    /// The intercept, added to every row's score.
     pub(crate) base: f64,
     pub(crate) trees: Vec<Vec<GrownNode>>,
 }
 
-/// A node with its value after the learning rate.
+/// A tree node whose value has been scaled by the learning rate.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GrownNode {
     pub(crate) value: f64,
@@ -128,7 +128,8 @@ pub(crate) struct GrownNode {
 }
 
 impl Boosted {
-    /// Integers of everything: the score before any tree, and the trees. The calibration goes into the values, so it needs no summand.
+    /// Returns the bias and trees in integer milli-decibans. The calibration is folded into the values, so it needs no
+    /// separate term.
     pub(crate) fn in_integers(&self, calibration: Calibration) -> (i32, Vec<Tree>) {
         let scale = calibration.slope * MILLI_DECIBANS;
         let mut bias = self.base * scale + calibration.offset * MILLI_DECIBANS;
@@ -143,7 +144,7 @@ impl Boosted {
         (libm::round(bias) as i32, trees)
     }
 
-    /// The value of one tree for one row of numbers.
+    /// Evaluates one tree on one row of `matrix`.
     pub(crate) fn tree_value(tree: &[GrownNode], matrix: &Matrix, row: usize) -> f64 {
         let mut at = 0;
         loop {
@@ -158,7 +159,7 @@ impl Boosted {
     }
 }
 
-/// Fits up to `trees` trees to the outcomes, and calls `after` with the base and each tree; it ends early when `after` says so.
+/// Fits up to `trees` trees. Calls `on_tree` with the intercept and each new tree, and stops early if it returns false.
 ///
 pub(crate) fn fit(
     rows: Rows<'_>,
@@ -232,7 +233,8 @@ pub(crate) fn fit(
     boosted
 }
 
-/// What to add to all margins so that as many outcomes are expected as there are, half of one more of each kind included.
+/// Returns the offset to the margins at which the predicted positive rate equals the observed rate. The observed rate
+/// is smoothed with a pseudo-count of 0.5 per class.
 fn base(rows: Rows<'_>) -> f64 {
     let weighed = || rows.outcomes.iter().zip(rows.weights);
     let positive: f64 = weighed()
@@ -261,7 +263,8 @@ fn to_node(node: &GrownNode, root: f64, scale: f64) -> Node {
     let limit = f64::from(NODE_LIMIT);
     Node {
         value: libm::round((node.value - root) * scale).clamp(-limit, limit) as i32,
-        // A model holds at most 4096 nodes in a tree and 1024 features, which options and encodings respect.
+        // The casts cannot truncate: options and encodings stay within a model's limits of 4096 nodes per tree and 1024
+        // features.
         split: node.split.map(|(feature, threshold, left, right)| Split {
             feature: feature as u16,
             threshold,
@@ -271,7 +274,7 @@ fn to_node(node: &GrownNode, root: f64, scale: f64) -> Node {
     }
 }
 
-/// Some of the numbers below `count`, each taken with the chance `share`; all of them if none was taken.
+/// Samples each index below `count` with probability `share`. Returns all indices if the sample is empty.
 fn sample(count: usize, share: f64, rng: &mut ChaCha8Rng) -> Vec<u32> {
     let taken: Vec<u32> = (0..count as u32)
         .filter(|_| f64::from(rng.next_u32()) < share * 4_294_967_296.0)
@@ -329,7 +332,8 @@ mod tests {
 
     #[test]
     fn trees_learn_what_only_two_features_together_tell() {
-        // The outcome is whether just one of two numbers is large; a few more rows on one side show the way in.
+        // The label is the XOR of two features. A few extra rows break the symmetry, so that the first split has a
+        // gain.
         let rows: Vec<(i32, i32)> = (0..430).map(|i| (i % 2, (i / 2) % 2)).chain([(1, 0); 20]).collect();
         let matrix: Matrix = vec![
             rows.iter().map(|row| row.0).collect(),
@@ -348,7 +352,7 @@ mod tests {
         let matrix: Matrix = vec![vec![0, 0, 0, 0, 1, 1, 1, 1]];
         let outcomes = [false, false, false, false, true, true, true, true];
         let boosted = fit(&matrix, &outcomes, &[1.0; 8], 1, &options(), |_, _| true);
-        // Even odds at first: gradients of a half, curvatures of a quarter, four rows to a leaf, l2 of 5.
+        // At the initial even odds, each row has gradient ±0.5 and hessian 0.25. Each leaf has four rows, and l2 is 5.
         let step = 0.3 * 2.0 / (1.0 + 5.0);
         assert!((score(&boosted, &matrix, 0) + step).abs() < 1e-12);
         assert!((score(&boosted, &matrix, 7) - step).abs() < 1e-12);
@@ -358,7 +362,8 @@ mod tests {
     fn what_is_known_before_is_not_learned_again() {
         let matrix: Matrix = vec![(0..400).map(|i| i % 2).collect()];
         let outcomes: Vec<bool> = (0..400).map(|i| i % 2 == 1 && i % 8 != 1).collect();
-        // Three of four ones come true, and no nought: the margins say so already, but for a constant.
+        // The positive rate is 3/4 where the feature is 1, and zero elsewhere. The margins already predict this, up to
+        // a constant.
         let margins: Vec<f64> = (0..400).map(|i| if i % 2 == 1 { 8.0 } else { -6.0 }).collect();
         let rows = Rows {
             matrix: &matrix,

@@ -1,4 +1,4 @@
-//! What the figures of a report do not cover, and what more data would bring.
+//! Adds caveats to the commissioning report, and advice on which additional data would help.
 
 use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{LearnedModels, algorithm};
@@ -11,9 +11,9 @@ use super::survey::Member;
 use super::{Options, SCANS_MIN, SHIPMENTS_MIN, TRAINING_MAX, percent};
 use crate::Estimate;
 
-/// Real finds that bound a miss rate usefully.
+/// Number of real finds needed for a useful bound on the miss rate.
 const FINDS_WANTED: usize = 30;
-/// Quiet passes that can show a false positive rate below 1 %.
+/// Number of threat-free portal passes needed to show a false positive rate below 1 %.
 const PASSES_WANTED: usize = 400;
 
 pub(super) fn add(report: &mut Report, policy: &Policy, members: &[Member<'_>], options: &Options) {
@@ -31,7 +31,7 @@ pub(super) fn add(report: &mut Report, policy: &Policy, members: &[Member<'_>], 
     report.more_data.intervals = outlook.filter(|_| report.image_model.is_some()).collect();
 }
 
-/// Reasons why the comparison with the base policy may be unfair.
+/// Returns reasons why the comparison with the base policy may be unfair.
 pub(super) fn baseline_limits(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<String> {
     let mut limits = Vec::new();
     if base.image_model.is_some() && models.simulated_image_model().is_none() {

@@ -12,7 +12,8 @@ use super::{CommissionError, Run, hold_parts};
 use crate::parallel;
 use crate::projection::project;
 
-/// `run` has the base policy as its draft, and all of its models. Returns none without an honest scan.
+/// Measures the base policy. `run` must have that policy as its draft, with all of its models. Returns `None` if there
+/// are no compliant scans.
 pub(super) fn measure(
     run: &Run<'_>,
     new: &Figures<'_>,

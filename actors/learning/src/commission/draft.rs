@@ -1,4 +1,4 @@
-//! The policy that commissioning starts from: the base, fitted to the sources in the data.
+//! Builds the draft policy for commissioning by adapting the base policy to the evidence sources in the data.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,8 @@ use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
 use super::source::Container;
 use super::{Base, Options, external};
 
-/// The draft, and what was changed in words. Thresholds and the image model are still those of the base.
+/// Returns the draft and a description of each change. The draft still has the base policy's thresholds and image
+/// model.
 pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec<String>) {
     let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
     let (mut policy, mut changes) = (base.clone(), Vec::new());
@@ -29,7 +30,7 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
     (policy, changes)
 }
 
-/// Removes the manifest models that know only simulated trade, and returns the remaining models.
+/// Removes manifest models that were trained only on simulated trade, and returns the remaining models.
 pub(super) fn drop_simulated_manifest_models(
     policy: &mut Policy,
     models: &LearnedModels,
@@ -47,7 +48,7 @@ pub(super) fn drop_simulated_manifest_models(
     models
 }
 
-/// The sources that any container has.
+/// Returns every modality for which at least one container has data.
 pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
     let of = |one: &Container| {
         let own = [
@@ -61,7 +62,8 @@ pub(super) fn sources(containers: &[Container]) -> BTreeSet<Modality> {
     containers.iter().flat_map(of).collect()
 }
 
-/// The built-in policy is for simulated lanes with every sensor. The radiation portal stays required in any case.
+/// Adapts the built-in policy, which assumes simulated lanes with every sensor, to the available sources. The radiation
+/// portal always stays required.
 fn fit_to(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<String>) {
     let stays = |one: &Requirement| one.modality == Modality::Radiation || sources.contains(&one.modality);
     let dropped = policy.required.iter().filter(|one| !stays(one));
@@ -87,7 +89,8 @@ fn fit_to(sources: &BTreeSet<Modality>, policy: &mut Policy, changes: &mut Vec<S
     }
 }
 
-/// Makes room for a newly trained image model.
+/// Prepares the policy for a newly trained image model: resets its coefficient, requires an image unless
+/// `release_unseen` is set, and removes stale drift charts.
 pub(super) fn for_new_model(policy: &mut Policy, options: &Options, changes: &mut Vec<String>) {
     let modality = Modality::Radiography;
     set_coefficient(policy, modality, 1_000);
@@ -110,7 +113,7 @@ pub(super) fn set_coefficient(policy: &mut Policy, modality: Modality, permille:
     policy.coefficients.push(Coefficient { modality, permille });
 }
 
-/// True if it was not required before.
+/// Makes `modality` required. Returns true if it was not already required.
 pub(super) fn require(policy: &mut Policy, modality: Modality) -> bool {
     let new = policy.required.iter().all(|one| one.modality != modality);
     policy.required.extend(new.then_some(Requirement {

@@ -1,4 +1,4 @@
-//! Scans for the report: false positives, detected and missed projections, and real finds.
+//! Selects example scans for the report: false positives, detected and missed projected threats, and real finds.
 
 use portcullis_domain::explanation::Place;
 use portcullis_domain::finding::FindingCode;
@@ -13,11 +13,12 @@ use super::thresholds::{HELD_ANYWAY, Levels};
 use super::trials::Projection;
 use crate::projection::{Shape, project};
 
-/// The most examples of false positives, and of real finds.
+/// Applies separately to false positives and to real finds.
 const OF_A_KIND: usize = 4;
 const MARKS_MAX: usize = 3;
 
-/// For each shape the median detection and the median miss, so that the examples flatter nothing.
+/// Selects the examples. For each threat shape, picks the median detection and the median miss, to avoid
+/// cherry-picking.
 pub(super) fn choose(run: &Run<'_>, figures: &Figures<'_>) -> Vec<Example> {
     let levels = Levels::of(figures.unset, figures.now);
     let is_held = |trial: &Trial<'_>| trial.is_held(figures.policy, figures.now);
@@ -83,7 +84,7 @@ fn example(
     })
 }
 
-/// The box that a finding's detail names.
+/// Parses the bounding box from a finding's detail text.
 fn bounds(detail: &str) -> Option<[u32; 4]> {
     let [left, top, width, height] = Place::of(detail)?.pixels?;
     Some([left, top, left + width, top + height])

@@ -1,4 +1,4 @@
-//! An external algorithm as a sensor kind of the policy: its scores calibrated into weights.
+//! Adds an external algorithm to the policy as a sensor kind, and calibrates its scores into weights of evidence.
 
 use std::sync::OnceLock;
 
@@ -13,13 +13,15 @@ use super::thresholds::OBJECTS;
 use super::{Run, draft};
 use crate::projection::{Shape, project};
 
-/// It sees the same image as the built-in model and shares some of its errors, so half of its weight counts.
+/// The algorithm's weight is halved, because it uses the same image as the built-in model and their errors are
+/// correlated.
 const PERMILLE: i32 = 500;
-/// Scores are calibrated in bins of at least so many, and in at most so many bins.
+/// Minimum number of scores per calibration bin (except the last).
 const BIN_MIN: usize = 12;
 const BINS_MAX: usize = 16;
 
-/// A server that is asked again once, and no more after it has failed twice in a row.
+/// Retries a failed request once. If the retry also fails, all later calls return that error without contacting the
+/// server.
 pub(super) struct Guarded<'a> {
     scorer: &'a dyn Scorer,
     failed: OnceLock<Failure>,
@@ -51,7 +53,8 @@ impl Scorer for Guarded<'_> {
     }
 }
 
-/// The kind of the policy that this model is: the one that names it already, or a new one named after it.
+/// Returns the name of the policy's sensor kind for `model`. If there is none yet, derives an unused name from the
+/// model's name.
 pub(super) fn kind_name(policy: &Policy, model: &Model) -> CustomName {
     let names_it = |one: &Algorithm| one.model == model.name && one.input == Modality::Radiography;
     let mut kinds = policy.sensor_kinds.iter();
@@ -68,10 +71,10 @@ pub(super) fn kind_name(policy: &Policy, model: &Model) -> CustomName {
         .chain(numbered);
     let free = |name: &String| policy.modality(name).is_none() && !["custom", "controller"].contains(&name.as_str());
     let name = candidates.filter(free).find_map(|name| name.parse().ok());
-    name.expect("the numbered names are valid, and endless")
+    name.expect("there is always an unused, valid numbered name")
 }
 
-/// Adds the model to the policy, as yet without weight.
+/// Adds the model to the policy, with zero weights until it is calibrated.
 pub(super) fn add(policy: &mut Policy, model: &Model) {
     let name = kind_name(policy, model);
     let mut families = OBJECTS.to_vec();
@@ -99,7 +102,7 @@ pub(super) fn score_of(trial: &Trial<'_>, name: CustomName) -> Option<Score> {
     evidence.find(|one| one.modality == Modality::Custom(name))?.score
 }
 
-/// The scores of a scan with projections of shapes that the tests do not use.
+/// Scores a scan with each training shape projected into it. These shapes are not used for testing.
 pub(super) fn calibration_scores(run: &Run<'_>, member: &Member<'_>, strips: &[ImageStrip]) -> Vec<Score> {
     let Some((model, scorer)) = run.options.algorithm.as_ref().zip(run.scorer) else {
         return Vec::new();
@@ -113,20 +116,23 @@ pub(super) fn calibration_scores(run: &Run<'_>, member: &Member<'_>, strips: &[I
     (100..).zip(Shape::TRAINING).filter_map(score).collect()
 }
 
-/// The calibration for the policy, in which a low score weighs nothing. It was measured on objects in the load, and must not
-/// cancel what the built-in model finds in a floor, wall or reefer unit, or what another sensor finds.
+/// Returns the policy's calibration, with negative weights clamped to zero. It is measured on objects in the load only,
+/// so a low score must not cancel evidence from another sensor, or from the built-in model about a floor, wall or
+/// reefer unit.
 pub(super) fn weights(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     let mut points = calibration(honest, threats);
     points.iter_mut().for_each(|point| point.weight = point.weight.max(0));
     points
 }
 
-/// Log-likelihood ratios in bins of equal size, made to ascend by pooling adjacent violators (isotonic regression).
+/// Estimates log-likelihood ratios in equal-sized bins, and makes them monotonic by pooling adjacent violators
+/// (isotonic regression).
 fn calibration(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     let mut all: Vec<(Score, bool)> = honest.iter().map(|score| (*score, false)).collect();
     all.extend(threats.iter().map(|score| (*score, true)));
     all.sort_unstable();
-    // Half an honest scan, and as large a share of the threats, keeps an empty class from giving infinite weight.
+    // Smooth both classes by the equivalent of half a compliant scan, so that a bin with only one class has a finite
+    // weight.
     let prior = 0.5 / honest.len().max(1) as f64;
     let ratio = |bin: &[(Score, bool)]| {
         let of_threats = bin.iter().filter(|(_, threat)| *threat).count();
@@ -137,7 +143,7 @@ fn calibration(honest: &[Score], threats: &[Score]) -> Vec<ScorePoint> {
     let mut bins: Vec<std::ops::Range<usize>> = Vec::new();
     let mut start = 0;
     while start < all.len() {
-        // Equal scores stay together.
+        // Never split equal scores across bins.
         let last = all[(start + size).min(all.len()) - 1].0;
         let mut bin = start..all.partition_point(|(score, _)| *score <= last);
         start = bin.end;

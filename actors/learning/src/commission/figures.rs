@@ -1,4 +1,4 @@
-//! From trials to the figures of the report.
+//! Computes the commissioning report's metrics from trial results.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,10 @@ use super::{draft, external};
 use crate::projection::Shape;
 use crate::recorded::Rate;
 
-/// The trials of a run under the policy that it wrote.
+/// Evaluates a run's trials under a policy.
 pub(super) struct Figures<'a> {
     pub(super) policy: &'a Policy,
-    /// The same before the thresholds of objects were set.
+    /// The same policy before the thresholds for object families were tuned.
     pub(super) unset: &'a Policy,
     pub(super) tried: &'a [Tried<'a>],
     pub(super) hold_rate: f64,
@@ -47,7 +47,8 @@ impl<'a> Figures<'a> {
         )
     }
 
-    /// Objects are far easier to find in empty containers, so a pooled rate says little about loads.
+    /// Returns separate rates for laden and empty containers. Objects are far easier to find in empty ones, so a pooled
+    /// rate is misleading.
     pub(super) fn by_load(&self) -> Vec<ByLoad> {
         let of = |(load, empty): (&'static str, bool)| {
             let wanted = |trial: &&Trial<'_>| trial.member.container.manifest.empty == empty;
@@ -82,7 +83,7 @@ impl<'a> Figures<'a> {
         })
     }
 
-    /// Why these containers are held, the most frequent reason first.
+    /// Counts the hold reasons of these trials, most frequent first.
     pub(super) fn causes(&self, trials: &[&Trial<'_>]) -> Vec<Cause> {
         let mut causes: BTreeMap<String, Cause> = BTreeMap::new();
         for trial in trials {
@@ -119,7 +120,7 @@ impl<'a> Figures<'a> {
             .collect()
     }
 
-    /// `unscanned` are containers without a scan.
+    /// Returns the hold rate of real finds by class and sensor. `unscanned` holds the containers without an X-ray scan.
     pub(super) fn real_finds(&self, unscanned: &[Trial<'_>]) -> Vec<Named> {
         let mut classes: BTreeMap<String, Vec<&Trial<'_>>> = BTreeMap::new();
         let trials = self.tried.iter().map(|one| &one.plain).chain(unscanned);
@@ -138,7 +139,7 @@ impl<'a> Figures<'a> {
             .collect()
     }
 
-    /// None if the model knows no heading.
+    /// Measures the check of images against declared goods. Returns `None` if the model has no trained HS headings.
     pub(super) fn goods_match(&self, trained: &Trained) -> Option<GoodsMatch> {
         let is_checked = |trial: &&Trial<'_>| {
             let mut findings = trial
@@ -171,7 +172,7 @@ impl<'a> Figures<'a> {
         })
     }
 
-    /// Detection by the fold models from half of their scans and from all, on the same trials.
+    /// Compares detection on the same trials between fold models trained on half of their scans and on all of them.
     pub(super) fn learning_curve(&self, trained: &Trained) -> Vec<Named> {
         let levels = Levels::of(&self.built_in_only(), self.now);
         let pairs = self.honest().filter_map(|one| Some([one.half.as_ref()?, &one.plain]));
@@ -202,7 +203,7 @@ impl<'a> Figures<'a> {
             Levels::of(&self.built_in_only(), self.now),
             Levels::of(self.unset, self.now),
         );
-        // Raw scores need not fit a weight, but their ranks do.
+        // Use ranks, because raw scores may not fit in an `i32` weight.
         let mut scores = Vec::from_iter(
             honest
                 .iter()
@@ -282,7 +283,7 @@ fn decibans(milli: i32) -> f64 {
     f64::from(milli) / 1_000.0
 }
 
-/// None for what holds nothing.
+/// Describes a hold reason. Returns `None` for reasons that do not cause a hold.
 pub(super) fn in_words(reason: &Reason) -> Option<String> {
     match reason {
         Reason::Score { family, .. } => Some(format!("score for {family}")),

@@ -1,4 +1,4 @@
-//! Splits the hold rate by kind of scan. Their shares of the traffic vary, and thresholds cannot release some of them.
+//! Breaks down the hold rate by kind of scan. The traffic mix varies, and some kinds are held regardless of thresholds.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +34,7 @@ impl ScanKind {
     }
 }
 
-/// The kinds that occur among the honest scans.
+/// Returns each scan kind's contribution to the hold rate, for the kinds that occur among the compliant scans.
 pub(super) fn split(figures: &Figures<'_>) -> Vec<HoldPart> {
     let trials = figures.honest().map(|one| &one.plain);
     let outcomes =

@@ -1,7 +1,8 @@
-//! Source injection: the counts of a point source added to a quiet portal pass.
+//! Source injection: adds the counts of a simulated point source to a threat-free radiation portal pass.
 //!
-//! A spectrometer gets the interpreter's own template of the nuclide, so its results are optimistic. A plastic panel gets flat
-//! Compton continua. Counts have Poisson noise; dead time and pile-up are not added.
+//! For spectrometers, the spectrum is the interpreter's own nuclide template, so the results are optimistic. For
+//! plastic panels, it is a sum of flat Compton continua. Counts have Poisson noise; dead time and pile-up are not
+//! modelled.
 
 use portcullis_detectors::radiation::spectral::response::Detector;
 use portcullis_detectors::radiation::spectral::templates::{Shielding, Template};
@@ -10,18 +11,18 @@ use portcullis_domain::reading::{DetectorCounts, DetectorMaterial, RadiationKind
 
 use crate::noise::Noise;
 
-/// The sources that are injected, as the nuclide library names them.
+/// The nuclides to inject, by their names in the nuclide library.
 pub(super) const NUCLIDES: [&str; 4] = ["U235", "Pu239", "Cs137", "Co60"];
 /// Peak count rates of a source, as multiples of the mean rate of the pass.
 pub(super) const STRENGTHS: [f64; 5] = [0.1, 0.25, 0.5, 1.0, 2.0];
 
-/// Half the time for which a passing source gives more than half its peak rate, seconds.
+/// Half width at half maximum of a passing source's count rate, in seconds.
 const HALF_WIDTH_S: f64 = 1.1;
-/// A spectrum with no more channels is a set of energy windows.
+/// A spectrum with at most this many channels is treated as a set of energy windows.
 const WINDOW_CHANNELS_MAX: usize = 16;
 const ELECTRON_KEV: f64 = 511.0;
 
-/// The pass with a source of this nuclide and strength, somewhere in its middle third.
+/// Returns a copy of `pass` with a source injected at a random position in its middle third.
 pub(super) fn inject(pass: &[ReadingContent], nuclide: &str, strength: f64, noise: &mut Noise) -> Vec<ReadingContent> {
     let mut injected = pass.to_vec();
     let mut samples: Vec<_> = injected
@@ -75,7 +76,7 @@ fn add(detector: &mut DetectorCounts, nuclide: &str, expected: f64, noise: &mut 
             .sum::<f64>()
             .max(1.0);
         for (counts, edges) in spectrum.counts.iter_mut().zip(edges.windows(2)) {
-            // Without energies, a source looks like more background.
+            // Without an energy calibration, distribute the counts in proportion to the background.
             let more = draw(if calibrated {
                 edges[1] - edges[0]
             } else {
@@ -111,7 +112,8 @@ fn edge_kev(spectrum: &Spectrum, channel: usize) -> f64 {
     coefficients.fold(0.0, |sum, coefficient| sum * channel as f64 + coefficient)
 }
 
-/// The share of a source's counts that this detector records below an energy in keV.
+/// Returns a function that maps an energy in keV to the fraction of the source's counts that the detector records below
+/// that energy.
 fn response(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64> {
     let spectrometer = detector
         .spectrum
@@ -129,7 +131,7 @@ fn response(detector: &DetectorCounts, nuclide: &str) -> Box<dyn Fn(f64) -> f64>
         return Box::new(|_| 0.0);
     };
     if spectrometer.is_none() {
-        // Lines below 100 keV do not leave a container.
+        // Gamma lines below 100 keV are absorbed by the container.
         let lines = template.nuclide.lines.iter().filter(|(kev, _)| *kev >= 100.0);
         let total: f64 = lines.clone().map(|(_, intensity)| intensity).sum();
         let compton_edge = |kev: f64| kev * 2.0 * kev / (ELECTRON_KEV + 2.0 * kev);

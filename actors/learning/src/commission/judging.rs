@@ -1,4 +1,5 @@
-//! Evidence and verdicts as a lane gives them, kept small enough to hold for thousands of containers.
+//! Computes evidence and verdicts the same way as a lane. Evidence is trimmed so that thousands of containers fit in
+//! memory.
 
 use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, LearnedModels};
@@ -15,18 +16,18 @@ use super::source::Container;
 use super::survey::Member;
 use crate::screening::{self, Given};
 
-/// A container as it was recorded, or with something added to its readings or changed in its manifest.
+/// One test case: a container as recorded, or with modified readings or manifest.
 #[derive(Debug, Clone)]
 pub(super) struct Trial<'a> {
     pub(super) member: &'a Member<'a>,
-    /// Takes the place of the member's evidence of the same modalities.
+    /// Overrides the member's evidence for the same modalities.
     pub(super) evidence: Vec<Evidence>,
-    /// The sensor that gave it.
+    /// The sensor under test.
     pub(super) sensor: Modality,
 }
 
 impl Trial<'_> {
-    /// By all that is known about the container. Sources that it has no readings of are not required.
+    /// Evaluates all of the container's evidence. Ignores the policy's requirements for sources without readings.
     pub(super) fn verdict(&self, policy: &Policy, now: Timestamp) -> Verdict {
         let replaced = |other: &&Evidence| self.evidence.iter().any(|own| own.modality == other.modality);
         let others = self.member.evidence.iter().filter(|other| !replaced(other));
@@ -45,7 +46,7 @@ impl Trial<'_> {
     }
 }
 
-/// What the declaration says, and what was recorded of other sensors.
+/// Returns the evidence from the declaration, plus any recorded evidence from other sensors.
 pub(super) fn of_documents(run: &Run<'_>, container: &Container) -> Vec<Evidence> {
     let papers = container.declared.as_ref().and_then(|equipment| {
         let manifest = &container.manifest;
@@ -64,7 +65,7 @@ pub(super) fn of_pass(run: &Run<'_>, container: &Container, readings: Vec<Readin
     evidence.into_iter().map(trimmed).collect()
 }
 
-/// What this model makes of a scan; with `algorithms`, also what the policy's external algorithms do.
+/// Interprets a scan with the `images` model. Also runs the policy's external algorithms if `run_algorithms` is set.
 pub(super) fn of_scan(
     run: &Run<'_>,
     images: &ImageWeighing,
@@ -91,7 +92,7 @@ fn given(manifest: &Manifest, modality: Modality, readings: Vec<ReadingContent>)
     }
 }
 
-/// Only the end of the pass is judged.
+/// Drops intermediate steps, because the verdict uses only the evidence at the end of the pass.
 fn trimmed(mut evidence: Evidence) -> Evidence {
     evidence.steps = Vec::from_iter(evidence.steps.pop());
     evidence

@@ -1,8 +1,9 @@
-//! Commissioning: a policy and an image model for one site, from its own recordings.
+//! Commissioning: trains an image model and calibrates a policy for one site from its own recordings.
 //!
-//! The steps, each in its module: read everything once (`survey`), train on honest scans with projected threats (`training`),
-//! judge each scan by a model that has not seen its shipment (`trials`), set thresholds for the hold rate (`thresholds`), and
-//! measure the result (`figures`, `portal`, `baseline`). Readings are read again when needed, so memory grows only by evidence.
+//! Each step has a module: read all inputs once (`survey`), train on compliant scans with projected threats
+//! (`training`), score each scan with a model that was not trained on its shipment (`trials`), set thresholds for the
+//! target hold rate (`thresholds`), and measure the result (`metrics`, `portal`, `baseline`). Raw readings are reloaded
+//! on demand, so only evidence accumulates in memory.
 
 mod advice;
 mod baseline;
@@ -50,35 +51,36 @@ use thresholds::Levels;
 use training::Trained;
 use trials::Tried;
 
-/// The fewest honest scans that train a model. It leaves room for some unusable ones among 30.
+/// Minimum number of compliant scans for training a model. Allows for some unusable scans among the recommended 30.
 pub const SCANS_MIN: usize = 20;
-/// The fewest shipments that they may be of.
+/// Minimum number of distinct shipments among the compliant scans.
 pub const SHIPMENTS_MIN: usize = 8;
-/// The most scans that train; others only test.
+/// Maximum number of training scans. The rest are used only for testing.
 pub const TRAINING_MAX: usize = 1_000;
-/// The fewest honest passes that are worth a report without an image model.
+/// Minimum number of compliant portal passes for a report without an image model.
 pub const PASSES_MIN: usize = 20;
-/// A hold rate is far from the requested one if it differs by more than this factor, and beyond its interval.
+/// A hold rate misses the target if they differ by more than this factor and the target is outside the confidence
+/// interval.
 const FAR: f64 = 2.0;
 
-/// Is told the step, and how much of it is done, of how much.
+/// Progress callback. Receives the step's name, the number of completed items and the total.
 pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
 
-/// The policy that supplies whatever is not trained.
+/// The base policy, which supplies all settings that are not trained.
 #[derive(Debug, Clone)]
 pub enum Base {
-    /// The shipped one, which is cut down to the sources in the data.
+    /// The shipped policy, which is restricted to the sources in the data.
     BuiltIn(Policy),
-    /// The site's own, which keeps its requirements.
+    /// The site's own policy, whose requirements are preserved.
     Own(Policy),
 }
 
-/// What is wanted.
+/// Commissioning settings.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// Name of the policy and of the model.
     pub name: String,
-    /// The share of honest containers that may be held, above 0 and below 1.
+    /// Target fraction of compliant containers to hold, strictly between 0 and 1.
     pub hold_rate: f64,
     /// The policy to start from.
     pub base: Base,
@@ -86,54 +88,54 @@ pub struct Options {
     pub algorithm: Option<Model>,
     /// Do not require an X-ray image. External algorithms stay required.
     pub release_unseen: bool,
-    /// Fewer training examples and tests.
+    /// Use fewer training examples and tests.
     pub quick: bool,
-    /// Fixes splits, projections and injections.
+    /// Random seed for splits, projections and injections.
     pub seed: u64,
-    /// Selects exchange rates.
+    /// The current time, used to select exchange rates.
     pub now: Timestamp,
 }
 
-/// The result.
+/// The output of commissioning.
 #[derive(Debug, Clone)]
 pub struct Commissioned {
-    /// The policy.
+    /// The new policy.
     pub policy: Policy,
-    /// The image model that it names, if one was trained.
+    /// The image model referenced by the policy, if one was trained.
     pub image_model: Option<Arc<ImageModel>>,
-    /// What was measured.
+    /// The evaluation results.
     pub report: Report,
 }
 
-/// Why there is no policy.
+/// An error that prevents commissioning from producing a policy.
 #[derive(Debug, Error)]
 pub enum CommissionError {
-    /// The data is too little for anything.
+    /// There is not enough data to train a model or to evaluate the portal.
     #[error(
         "too little data: {} compliant scans of {} shipments and {} compliant portal passes, after {} duplicates and {} unreadable files; \
          commissioning needs {SCANS_MIN} scans of {SHIPMENTS_MIN} shipments, or {PASSES_MIN} passes if no algorithm is calibrated",
         .0.honest_scans, .0.shipments, .0.honest_passes, .0.duplicates.len(), .0.unreadable.len()
     )]
     TooLittle(Box<Data>),
-    /// Not even one scan may be held.
+    /// The requested hold rate amounts to less than one scan of the data set.
     #[error("a hold rate of {} needs at least {} compliant scans, and the data has {scans}", percent(*.requested), (1.0 / .requested).ceil())]
     RateTooFine {
-        /// The share that was asked for.
+        /// The requested hold rate.
         requested: f64,
-        /// Honest scans.
+        /// The number of compliant scans.
         scans: usize,
     },
-    /// No thresholds give the hold rate.
+    /// No thresholds achieve the requested hold rate.
     #[error(
         "the policy would hold {} of compliant containers ({} of {}), far from the requested {}",
         percent(.reached.share.value), .reached.count, .reached.of, percent(*.requested)
     )]
     RateMissed {
-        /// The share that was asked for.
+        /// The requested hold rate.
         requested: f64,
-        /// The nearest that thresholds give.
+        /// The closest achievable hold rate.
         reached: Rate,
-        /// Why they are held.
+        /// The reasons why compliant containers are held.
         causes: Vec<Cause>,
     },
     /// The model cannot be trained.
@@ -145,24 +147,24 @@ pub enum CommissionError {
     /// A file changed during the run.
     #[error("{} could be read at first, but not again: {}", .0.file, .0.error)]
     Changed(Unreadable),
-    /// The options make no valid policy.
+    /// The options result in an invalid policy.
     #[error("the policy would be invalid: {0}")]
     Policy(#[from] InvalidPolicy),
 }
 
-/// What all steps share.
+/// Inputs shared by all commissioning steps.
 struct Run<'a> {
     source: &'a dyn Source,
     options: &'a Options,
     /// The policy before training.
     draft: &'a Policy,
-    /// Those of the base policy.
+    /// The base policy's models.
     models: &'a LearnedModels,
     scorer: Option<&'a dyn Scorer>,
 }
 
 impl Run<'_> {
-    /// Another seed for each use of each container.
+    /// Derives a distinct seed for the `nth` use of a container.
     fn seed_of(&self, member: &Member<'_>, nth: u64) -> u64 {
         let stream = ((member.at as u64) << 8) | nth;
         self.options.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ stream
@@ -176,10 +178,11 @@ impl Run<'_> {
     }
 }
 
-/// Trains, calibrates and measures. `models` are those of the base policy; `scorer` serves its algorithms and the one to add.
+/// Trains a model, calibrates a policy and evaluates both. `models` belong to the base policy. `scorer` runs the base
+/// policy's external algorithms and `options.algorithm`.
 ///
 /// # Errors
-/// When the data is too little, or no policy holds about the requested share of it.
+/// Fails if there is too little data, or if no thresholds come close to the requested hold rate.
 pub fn commission(
     source: &dyn Source,
     options: &Options,
@@ -245,7 +248,8 @@ pub fn commission(
     })
 }
 
-/// False if the data is enough only to measure the portal.
+/// Returns whether there is enough data to train an image model. `Ok(false)` means that only the portal can be
+/// evaluated.
 fn can_train(data: &Data, options: &Options) -> Result<bool, CommissionError> {
     let enough = data.honest_scans >= SCANS_MIN && data.shipments >= SHIPMENTS_MIN;
     if !enough && (data.honest_passes < PASSES_MIN || options.algorithm.is_some()) {
@@ -260,7 +264,7 @@ fn can_train(data: &Data, options: &Options) -> Result<bool, CommissionError> {
     Ok(enough)
 }
 
-/// The policy with the new model, before and after the thresholds of objects are set.
+/// Returns the policy with the new model, both before and after tuning the thresholds for object families.
 fn calibrated(run: &Run<'_>, trained: &Trained, tried: &[Tried<'_>], changes: &mut Vec<String>) -> (Policy, Policy) {
     let (options, mut unset) = (run.options, run.draft.clone());
     let honest = tried.iter().map(|one| &one.plain);
@@ -355,10 +359,12 @@ fn measure(
     })
 }
 
-/// The hold rate of honest containers, unless it is far above the requested one or, if thresholds were `set`, far below.
+/// Returns the hold rate of compliant containers. Fails if it is far above the target, or far below it after the
+/// thresholds were tuned.
 fn checked_rate(figures: &Figures<'_>, honest: &[&Trial<'_>], set: bool) -> Result<Option<Rate>, CommissionError> {
     let requested = figures.hold_rate;
-    // The stated interval is wider with few shipments, which must not excuse a miss.
+    // Use the unclustered interval. The reported one widens when there are few shipments, and could hide a missed
+    // target.
     let is_far = |rate: &Rate| {
         let share = Estimate::exact(rate.count, rate.of);
         (share.value > requested * FAR && share.low > requested)
@@ -374,7 +380,7 @@ fn checked_rate(figures: &Figures<'_>, honest: &[&Trial<'_>], set: bool) -> Resu
     }
 }
 
-/// A share as a percentage, with a decimal below 10 %.
+/// Formats a fraction as a percentage, with decimals for values below 10 %.
 pub fn percent(share: f64) -> String {
     let decimals = match share {
         0.0 | 0.0995.. => 0,

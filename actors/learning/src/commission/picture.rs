@@ -1,32 +1,33 @@
-//! An X-ray image as one array, for fingerprints and for the report.
+//! Assembles X-ray strips into a single image, for duplicate detection and for the report.
 
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
 use image::{GrayImage, ImageBuffer, Luma, imageops};
 use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
 
-/// The most pixels of an image that is put together.
+/// Size limit of an assembled image.
 const PIXELS_MAX: u64 = 64_000_000;
-/// Width of an image in the report.
+/// Width of an image in the report, in pixels.
 const SHOWN_WIDTH: u32 = 720;
 /// Columns and rows of a thumbnail.
 const THUMBNAIL: (u32, u32) = (32, 12);
-/// Thumbnails are of one image if no cell differs by more than this, of 255. JPEG compression and rescaling stay below it.
+/// Two thumbnails match if no pixel differs by more than this, out of 255. Errors from JPEG compression and rescaling
+/// are smaller.
 const ALIKE: u8 = 3;
 
-/// Transmission at the highest energy, row after row.
+/// X-ray transmission at the highest energy, in row-major order.
 pub(super) struct Picture {
     pixels: ImageBuffer<Luma<u16>, Vec<u16>>,
-    /// Width of a pixel over its height.
+    /// Pixel aspect ratio: width divided by height.
     aspect: f64,
 }
 
-/// A coarse copy of an image, which survives saving it in another format or size.
+/// A low-resolution fingerprint of an image that is robust to format conversion and resizing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Thumbnail(Vec<u8>);
 
 impl Picture {
-    /// None if the strips make no image.
+    /// Returns `None` if the strips are empty or the image would be too large.
     pub(super) fn of(strips: &[ImageStrip]) -> Option<Self> {
         let first = strips.first()?;
         let ends = strips
@@ -69,14 +70,14 @@ impl Picture {
         Thumbnail(self.scaled(THUMBNAIL.0, THUMBNAIL.1, |share| share).into_raw())
     }
 
-    /// With square pixels, and brightened so that dense loads show.
+    /// Encodes a JPEG for the report, with square pixels and brightened to show detail in dense loads.
     pub(super) fn shown(&self) -> Vec<u8> {
         let (width, height) = self.size();
         let shown = f64::from(SHOWN_WIDTH) * f64::from(height) / (f64::from(width) * self.aspect);
         self.jpeg(SHOWN_WIDTH, (shown as u32).clamp(1, SHOWN_WIDTH), f32::sqrt)
     }
 
-    /// At this size, with a curve from transmission to grey.
+    /// Encodes a JPEG of the given size. `curve` maps transmission to grey level.
     pub(super) fn jpeg(&self, width: u32, height: u32, curve: fn(f32) -> f32) -> Vec<u8> {
         let mut bytes = Vec::new();
         JpegEncoder::new_with_quality(&mut bytes, 85)
@@ -85,7 +86,7 @@ impl Picture {
         bytes
     }
 
-    /// Without loss.
+    /// Encodes a lossless PNG.
     pub(super) fn png(&self) -> Option<Vec<u8>> {
         let mut bytes = Vec::new();
         self.pixels.write_with_encoder(PngEncoder::new(&mut bytes)).ok()?;
@@ -100,7 +101,7 @@ impl Picture {
 }
 
 impl Thumbnail {
-    /// The sum of its cells. Those of alike thumbnails differ by at most [`Self::SUM_SLACK`].
+    /// Returns the sum of all pixels. The sums of matching thumbnails differ by at most [`Self::SUM_TOLERANCE`].
     pub(super) fn sum(&self) -> u32 {
         self.0.iter().map(|cell| u32::from(*cell)).sum()
     }
@@ -108,7 +109,7 @@ impl Thumbnail {
     pub(super) const SUM_SLACK: u32 = THUMBNAIL.0 * THUMBNAIL.1 * ALIKE as u32;
 
     pub(super) fn is_like(&self, other: &Self) -> bool {
-        // The middle rows differ soonest: the top ones are air.
+        // Start in the middle to find a difference sooner, since the top rows show only air.
         let cells = || self.0.iter().zip(&other.0);
         let mut cells = cells().skip(self.0.len() / 2).chain(cells());
         cells.all(|(a, b)| a.abs_diff(*b) <= ALIKE)

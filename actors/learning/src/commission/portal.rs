@@ -1,4 +1,5 @@
-//! The radiation portal under the policy: quiet passes as they are, and with injected sources. Nothing here changes a threshold.
+//! Evaluates the radiation portal under the policy, on compliant passes with and without injected sources. Does not
+//! change thresholds.
 
 use std::collections::BTreeMap;
 
@@ -15,18 +16,17 @@ use super::{CommissionError, Run};
 use crate::noise::Noise;
 use crate::parallel;
 
-/// The most quiet passes that get every source at every strength.
+/// Maximum number of passes used for injection. Each is tested with every nuclide at every strength.
 const INJECTED_MAX: usize = 40;
 const INJECTED_MAX_QUICK: usize = 6;
 
-/// The member without any evidence but that of its pass.
 fn alone<'a>(member: &Member<'a>) -> Member<'a> {
     let mut member = member.clone();
     member.evidence.retain(|one| one.modality == Modality::Radiation);
     member
 }
 
-/// A trial of the member as it is.
+/// Returns a trial that uses the member's evidence unchanged.
 pub(super) fn as_recorded<'a>(member: &'a Member<'a>) -> Trial<'a> {
     Trial {
         member,
@@ -35,7 +35,7 @@ pub(super) fn as_recorded<'a>(member: &'a Member<'a>) -> Trial<'a> {
     }
 }
 
-/// None without an honest pass.
+/// Measures the portal's false positive and detection rates. Returns `None` if there are no compliant passes.
 pub(super) fn measure(
     run: &Run<'_>,
     policy: &Policy,

@@ -1,4 +1,4 @@
-//! Rates with exact intervals, and detection curves.
+//! Computes rates with exact confidence intervals, and detection curves.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +8,10 @@ use super::thresholds::{HELD_ANYWAY, descending};
 use crate::Estimate;
 use crate::recorded::Rate;
 
-/// The most points of a curve.
 const POINTS_MAX: usize = 100;
 
-/// The share of hits, with the exact 95 % interval; none of nothing. Outcomes of one shipment are not independent, so the
-/// interval is that of as many trials as there are shipments.
+/// Returns the hit rate with its exact 95 % confidence interval, or `None` for empty input. Outcomes within a shipment
+/// are correlated, so the interval uses the number of shipments as its sample size.
 pub(super) fn rate<'a>(outcomes: impl IntoIterator<Item = (&'a Member<'a>, bool)>) -> Option<Rate> {
     let (mut count, mut of, mut shipments) = (0, 0, BTreeSet::new());
     for (member, hit) in outcomes {
@@ -32,7 +31,7 @@ fn clustered(count: u64, of: u64, shipments: u64) -> Rate {
     Rate { count, of, share }
 }
 
-/// The share of threats that is detected at each hold rate that a threshold can give.
+/// Returns the detection rate at each achievable hold rate (a ROC curve).
 pub(super) fn curve(honest: &[i32], threats: &[i32]) -> Vec<Point> {
     let (honest, threats) = (descending(honest.to_vec()), descending(threats.to_vec()));
     let above = |levels: &[i32], level: i32| {

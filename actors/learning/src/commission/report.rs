@@ -1,4 +1,5 @@
-//! What commissioning measured. Every rate is of containers whose shipment the judging model had not seen.
+//! The commissioning report. All rates are out of sample: each container is scored by a model that was not trained on
+//! its shipment.
 
 use std::collections::BTreeSet;
 
@@ -13,53 +14,53 @@ pub const FORMAT: &str = "portcullis-commission/1";
 /// The content of `report.json`.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
-    /// [`FORMAT`].
+    /// Always [`FORMAT`].
     pub format: &'static str,
     /// Name of the policy.
     pub policy: String,
-    /// Its digest.
+    /// Digest of the policy.
     pub policy_digest: String,
     /// The seed of the run.
     pub seed: u64,
-    /// The share of honest containers that was to be held.
+    /// The target fraction of compliant containers to hold.
     pub hold_rate_requested: f64,
-    /// Honest containers that are held: those with a scan if a model was trained, else all.
+    /// The measured hold rate of compliant containers. If a model was trained, only containers with a scan count.
     pub hold_rate: Rate,
-    /// Why they are held; a container may count for several reasons.
+    /// Hold counts by reason. A container may appear under several reasons.
     pub hold_reasons: Vec<Cause>,
-    /// Projected threats that are held.
+    /// The fraction of projected threats that are held.
     pub detection: Option<Rate>,
-    /// Holds and detection for laden containers and for empty ones, as far as the scans have them.
+    /// Separate hold and detection rates for laden and empty containers, where the data includes them.
     pub by_load: Vec<ByLoad>,
-    /// The hold rate by kind of scan; the counts add up to its count. Empty unless a model was trained.
+    /// The hold rate by kind of scan. The counts sum to that of `hold_rate`. Empty unless a model was trained.
     pub hold_parts: Vec<HoldPart>,
-    /// The base policy on the same scans and projections, if a model was trained.
+    /// The base policy's results on the same scans and projections, if a model was trained.
     pub baseline: Option<Baseline>,
     /// Results to check before the policy is used, such as large changes of thresholds.
     pub warnings: Vec<String>,
-    /// What was read.
+    /// A summary of the input data.
     pub data: Data,
     /// The image model that was trained, if any.
     pub image_model: Option<Training>,
-    /// Projected threats by shape, and all together first.
+    /// Detection curves for projected threats: first for all shapes combined, then for each shape.
     pub shapes: Vec<Curve>,
-    /// Containers that are known to carry something, by class.
+    /// Hold rates of containers with a confirmed find, by class.
     pub real_finds: Vec<Named>,
-    /// Whether images are told from other goods than declared.
+    /// How well the model detects images that do not match the declared goods.
     pub goods_match: Option<GoodsMatch>,
-    /// The radiation portal alone.
+    /// Results for the radiation portal on its own.
     pub portal: Option<Portal>,
-    /// The external algorithm beside the built-in model.
+    /// A comparison of the external algorithm with the built-in model.
     pub algorithm: Option<External>,
-    /// The thresholds, before and after.
+    /// The thresholds before and after commissioning.
     pub thresholds: Vec<Thresholds>,
-    /// What else differs from the base policy.
+    /// Other changes to the base policy.
     pub changes: Vec<String>,
-    /// What these figures do not cover.
+    /// Caveats that apply to these results.
     pub limits: Vec<String>,
-    /// What more data would bring.
+    /// The expected benefit of collecting more data.
     pub more_data: MoreData,
-    /// Scans to look at.
+    /// Example scans.
     pub examples: Vec<Example>,
 }
 
@@ -67,248 +68,249 @@ pub struct Report {
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct Baseline {
-    /// Its name.
+    /// Name of the base policy.
     pub policy: String,
-    /// Its digest.
+    /// Digest of the base policy.
     pub policy_digest: String,
-    /// As [`Report::hold_rate`].
+    /// See [`Report::hold_rate`].
     pub hold_rate: Rate,
-    /// As [`Report::by_load`].
+    /// See [`Report::by_load`].
     pub by_load: Vec<ByLoad>,
-    /// As [`Report::hold_parts`].
+    /// See [`Report::hold_parts`].
     pub hold_parts: Vec<HoldPart>,
 }
 
-/// The part of the hold rate that one kind of scan causes.
+/// One scan kind's contribution to the hold rate.
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct HoldPart {
-    /// The first that applies of `cut-off`, `opaque`, `unusable`, `paired`, `other laden` and `other empty`.
+    /// The first matching kind among `cut-off`, `opaque`, `unusable`, `paired`, `other laden` and `other empty`.
     pub kind: &'static str,
-    /// Honest scans of this kind.
+    /// Number of compliant scans of this kind.
     pub scans: usize,
-    /// Those that are held, as a share of all honest scans.
+    /// Held scans of this kind, as a fraction of all compliant scans.
     pub held: Rate,
 }
 
-/// The scans of laden containers, or of those that are declared empty.
+/// Results for either laden or declared-empty containers.
 #[derive(Debug, Clone, Serialize)]
 #[non_exhaustive]
 pub struct ByLoad {
     /// `laden` or `empty`.
     pub load: &'static str,
-    /// The scans as they are.
+    /// Holds among the unmodified compliant scans.
     pub honest: Holds,
-    /// The same with projected threats; none if they got none.
+    /// Holds among the scans with projected threats, or `None` if no threats were projected.
     pub threats: Option<Holds>,
 }
 
-/// Containers that are held, by cause. The counts of both causes add up to that of `held`.
+/// Hold rates by cause. The counts of `found` and `not_seen` sum to that of `held`.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[non_exhaustive]
 pub struct Holds {
-    /// For any cause.
+    /// Held for any reason.
     pub held: Rate,
-    /// For a score or a finding.
+    /// Held because of a score or a finding.
     pub found: Rate,
-    /// Only because a sensor had no clear view.
+    /// Held only because a sensor had no clear view.
     pub not_seen: Rate,
 }
 
-/// What was read.
+/// A summary of the input data.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Data {
-    /// Containers with a scan or a pass.
+    /// Number of containers with a scan or a portal pass.
     pub containers: usize,
-    /// Scans that are presumed honest.
+    /// Number of scans that are presumed compliant.
     pub honest_scans: usize,
-    /// Shipments that those are of.
+    /// Number of distinct shipments among the compliant scans.
     pub shipments: usize,
-    /// Portal passes that are presumed honest.
+    /// Number of portal passes that are presumed compliant.
     pub honest_passes: usize,
-    /// Containers that are known to carry something.
+    /// Number of containers with a confirmed find.
     pub finds: usize,
-    /// Scans that analysts found suspicious, and that no examination has settled; in no rate.
+    /// Number of scans that analysts marked suspicious and that have no examination result. Excluded from all rates.
     pub read_as_suspicious: usize,
-    /// Scans that analysts found unreadable; in no rate.
+    /// Number of scans that analysts marked unreadable. Excluded from all rates.
     pub read_as_unreadable: usize,
-    /// Containers whose declaration is weighed.
+    /// Number of containers whose declaration is used as evidence.
     pub declared: usize,
-    /// In no rate.
+    /// Files that could not be read. Excluded from all rates.
     pub unreadable: Vec<Unreadable>,
-    /// Exact copies; in no rate.
+    /// Exact duplicates. Excluded from all rates.
     pub duplicates: Vec<Copied>,
-    /// Scans that look like another one, and count as the same shipment.
+    /// Near-duplicate scans. Each is assigned to the same shipment as the scan that it resembles.
     pub look_alike: Vec<Copied>,
-    /// Scans that were judged, but could not train.
+    /// Scans that were evaluated but could not be used for training.
     pub untrained: Vec<Unreadable>,
-    /// Files that the labels do not name, and declarations without readings.
+    /// Files that are not listed in the labels, and declarations without readings.
     pub unused: Vec<String>,
 }
 
-/// A file that repeats another.
+/// A duplicate or near-duplicate file.
 #[derive(Debug, Clone, Serialize)]
 pub struct Copied {
-    /// The later one.
+    /// The duplicate.
     pub file: String,
-    /// The earlier one.
+    /// The original.
     pub of: String,
 }
 
-/// A reason for holding honest containers.
+/// A reason why compliant containers are held.
 #[derive(Debug, Clone, Serialize)]
 pub struct Cause {
-    /// In words.
+    /// A human-readable description.
     pub reason: String,
-    /// How many containers.
+    /// Number of containers held for this reason.
     pub count: usize,
-    /// The first of them.
+    /// Name of the first such container.
     pub example: String,
 }
 
-/// An image model.
+/// A summary of a trained image model.
 #[derive(Debug, Clone, Serialize)]
 pub struct Training {
-    /// What the policy names it by.
+    /// The digest by which the policy references the model.
     pub digest: String,
-    /// Honest scans that trained it.
+    /// Number of compliant scans used for training.
     pub scans: usize,
-    /// Real finds that trained it.
+    /// Number of real finds used for training.
     pub finds: usize,
-    /// Suspicious scans whose marks trained it.
+    /// Number of suspicious scans whose marked regions were used for training.
     pub suspicious: usize,
-    /// Honest reefer units that it compares others with.
+    /// Number of compliant reefer units stored as references.
     pub reefer_units: usize,
-    /// The same for the floors of empty containers.
+    /// Number of reference floors, taken from empty containers.
     pub floors: usize,
-    /// The same for their end walls.
+    /// Number of reference end walls, taken from empty containers.
     pub end_walls: usize,
 }
 
-/// A rate of a group.
+/// The hold rate of a named group of containers.
 #[derive(Debug, Clone, Serialize)]
 pub struct Named {
-    /// The group.
+    /// The group's name.
     pub name: String,
-    /// How many of it are held.
+    /// The fraction of the group that is held.
     pub held: Rate,
 }
 
-/// Detection against hold rate.
+/// Detection rate as a function of hold rate.
 #[derive(Debug, Clone, Serialize)]
 pub struct Curve {
-    /// What is detected, or by what.
+    /// The name of the threat shape or detector.
     pub name: String,
-    /// At the threshold for the requested hold rate.
+    /// The detection rate at the requested hold rate.
     pub held: Rate,
-    /// At all thresholds.
+    /// Operating points across the range of thresholds.
     pub points: Vec<Point>,
 }
 
-/// One threshold.
+/// The operating point of one threshold.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Point {
-    /// The share of honest containers that it holds.
+    /// The fraction of compliant containers that are held.
     pub hold_rate: f64,
-    /// The share of threats that it holds.
+    /// The fraction of threats that are held.
     pub detection: f64,
 }
 
-/// The goods match, on scans whose declared heading it could check.
+/// Results of checking images against their declared HS heading, for scans where the check was possible.
 #[derive(Debug, Clone, Serialize)]
 pub struct GoodsMatch {
-    /// The HS headings that the model knows.
+    /// The HS headings that the model was trained on.
     pub headings: Vec<String>,
-    /// Honest scans with one heading that were checked.
+    /// The fraction of compliant single-heading scans that could be checked.
     pub checked: Option<Rate>,
-    /// Of those, the ones with a mismatch.
+    /// The fraction of checked compliant scans that were reported as a mismatch.
     pub false_positives: Option<Rate>,
-    /// Scans with a swapped heading that have a mismatch.
+    /// The fraction of scans with a swapped heading that were reported as a mismatch.
     pub swaps_noticed: Option<Rate>,
-    /// Scans with a swapped heading that the policy holds.
+    /// The fraction of scans with a swapped heading that the policy holds.
     pub swaps_held: Option<Rate>,
 }
 
-/// The radiation portal.
+/// Results for the radiation portal.
 #[derive(Debug, Clone, Serialize)]
 pub struct Portal {
-    /// Honest passes that it holds.
+    /// The hold rate of compliant passes.
     pub held: Rate,
-    /// The same for each portal, if there are several.
+    /// The hold rate per portal, if there are several.
     pub by_portal: Vec<Named>,
-    /// Quiet passes with a source.
+    /// Detection rates for sources injected into passes that were not held.
     pub injected: Vec<Injected>,
 }
 
-/// One source at one strength.
+/// The detection rate for one injected nuclide at one strength.
 #[derive(Debug, Clone, Serialize)]
 pub struct Injected {
-    /// Behind a centimetre of steel.
+    /// The nuclide, modelled behind one centimetre of steel.
     pub nuclide: String,
-    /// Its peak count rate over the mean rate of the pass.
+    /// The source's peak count rate divided by the mean count rate of the pass.
     pub strength: f64,
-    /// Passes that are held.
+    /// The fraction of passes that are held.
     pub held: Rate,
 }
 
-/// An external algorithm.
+/// Results for an external algorithm.
 #[derive(Debug, Clone, Serialize)]
 pub struct External {
-    /// `NAME:VERSION`.
+    /// The model, as `NAME:VERSION`.
     pub model: String,
-    /// Its sensor kind in the policy.
+    /// The algorithm's sensor kind in the policy.
     pub kind: String,
-    /// Scores with their weights in decibans; all weights are 0 if the score does not rise with a threat.
+    /// Pairs of score and weight in decibans. All weights are 0 if threats do not score higher than compliant scans.
     pub calibration: Vec<(f64, f64)>,
-    /// The built-in model alone, the algorithm alone, and both, each at its own threshold for the hold rate.
+    /// Curves for the built-in model alone, the algorithm alone, and both combined. Each uses its own threshold for the
+    /// requested hold rate.
     pub curves: Vec<Curve>,
 }
 
 /// A family's thresholds above its prior, in decibans.
 #[derive(Debug, Clone, Serialize)]
 pub struct Thresholds {
-    /// The family.
+    /// The threat family.
     pub family: String,
-    /// Review and exam in the base policy.
+    /// The review and examination thresholds of the base policy.
     pub before: [f64; 2],
-    /// Review and exam now.
+    /// The review and examination thresholds of the new policy.
     pub after: [f64; 2],
 }
 
-/// What more data would bring.
+/// The expected benefit of collecting more data.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct MoreData {
-    /// The interval that the requested hold rate would have.
+    /// Confidence intervals for the requested hold rate at larger sample sizes.
     pub intervals: Vec<Outlook>,
     /// Detection at the requested hold rate, by the number of training scans.
     pub learning_curve: Vec<Named>,
-    /// What to collect.
+    /// Suggestions for which data to collect.
     pub advice: Vec<String>,
 }
 
-/// The exact interval of the hold rate with so many shipments.
+/// The exact confidence interval of the hold rate at a hypothetical sample size.
 #[derive(Debug, Clone, Serialize)]
 pub struct Outlook {
-    /// How many.
+    /// The number of shipments.
     pub shipments: u64,
-    /// Lower end.
+    /// Lower bound.
     pub low: f64,
-    /// Upper end.
+    /// Upper bound.
     pub high: f64,
 }
 
 /// A scan with its verdict.
 #[derive(Debug, Clone, Serialize)]
 pub struct Example {
-    /// Its file or inspection.
+    /// The name of the file or inspection.
     pub name: String,
-    /// What it shows, and what became of it.
+    /// Describes the scan's content and the verdict.
     pub caption: String,
-    /// Columns and rows of the scan, which the boxes refer to.
+    /// The scan's width and height in pixels. `threat` and `marks` use these coordinates.
     pub size: (u32, u32),
-    /// Where a threat was projected: left, top, right, bottom.
+    /// Bounding box of the projected threat: left, top, right, bottom.
     pub threat: Option<[u32; 4]>,
-    /// What the model marked.
+    /// Bounding boxes of the regions that the model flagged.
     pub marks: Vec<[u32; 4]>,
     /// The image with square pixels.
     #[serde(skip)]
@@ -316,7 +318,8 @@ pub struct Example {
 }
 
 impl ByLoad {
-    /// Projected threats that are found in laden containers. A hold for lack of a clear view does not count.
+    /// Returns the detection rate of projected threats in laden containers. Holds for lack of a clear view do not
+    /// count.
     pub fn laden_detection(loads: &[Self]) -> Option<Rate> {
         Some(loads.iter().find(|one| one.load == "laden")?.threats?.found)
     }

@@ -1,5 +1,6 @@
-//! The files of a simulated site, to try commissioning on: honest containers with a few kinds of goods, and a scanner unlike
-//! those that the shipped model knows. It exports 8-bit JPEG at a low resolution, with a gamma curve.
+//! Generates sample files for trying out commissioning. The simulated site has compliant containers with a few kinds of
+//! goods. Its scanner differs from those used to train the shipped model: it exports low-resolution 8-bit JPEG with a
+//! gamma curve.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -16,22 +17,22 @@ use super::picture::Picture;
 use super::source::strips_of;
 use crate::parallel;
 
-/// The most containers of a sample site.
+/// Maximum number of containers in a sample.
 pub const CONTAINERS_MAX: u32 = 20_000;
-/// How many HS headings the site trades in.
+/// Number of distinct HS headings at the site.
 const HEADINGS: usize = 5;
-/// Width and height of the scanner's pixels, micrometres.
+/// Width and height of the scanner's pixels, in micrometres.
 const PIXEL_UM: (u32, u32) = (18_000, 15_000);
-/// Its grey values are transmission to this power, as in an image that is exported for a screen.
+/// Grey values are transmission raised to this power, as in images exported for display.
 const GAMMA: f32 = 0.5;
-/// Containers that are planned at a time.
+/// Number of containers generated per port plan.
 const BATCH: u32 = 500;
 
-/// Writes `NUMBER.jpg`, `NUMBER.n42` and `NUMBER.xml` for each container into a directory that exists. Another seed gives
-/// other containers of the same site.
+/// Writes `NUMBER.jpg`, `NUMBER.n42` and `NUMBER.xml` for each container into an existing directory. Different seeds
+/// produce different containers for the same site.
 ///
 /// # Errors
-/// When a file cannot be written.
+/// Fails if a file cannot be written.
 pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> io::Result<()> {
     let source = ReadingSource::new(seed, Outfit::Basic).with_condition(Condition::Plain);
     let write = |visit: &Visit| {
@@ -45,7 +46,7 @@ pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64
     parallel::map(&visits, &write, progress).into_iter().collect()
 }
 
-/// The X-ray image of a simulated visit, as a 16-bit PNG file.
+/// Encodes the X-ray image of a simulated visit as a 16-bit PNG.
 pub fn image_file(source: &ReadingSource, visit: &Visit) -> Option<Vec<u8>> {
     let readings = Vec::from_iter(
         source
@@ -55,7 +56,7 @@ pub fn image_file(source: &ReadingSource, visit: &Visit) -> Option<Vec<u8>> {
     Picture::of(&strips_of(&readings))?.png()
 }
 
-/// The portal record of a simulated visit, as an N42 file without a date or a container number.
+/// Encodes the portal pass of a simulated visit as N42, without a date or container number.
 pub fn portal_file(source: &ReadingSource, visit: &Visit) -> String {
     let readings = source.readings(Modality::Radiation, visit);
     record(&Vec::from_iter(readings.map(|(_, content)| content)), false)
@@ -65,7 +66,7 @@ fn visits(count: usize, seed: u64) -> Vec<Visit> {
     let options = PortOptions {
         threat_permille: [0; 6],
         swapped_permille: 0,
-        ..PortOptions::for_terminal("T1").expect("it is a valid name")
+        ..PortOptions::for_terminal("T1").expect("T1 is a valid terminal name")
     };
     let goods = |visit: &Visit| {
         declared_heading(&visit.announcement.manifest).filter(|_| visit.announcement.manifest.goods.len() == 1)
@@ -98,7 +99,7 @@ fn scan(readings: &[ReadingContent]) -> Option<Vec<u8>> {
     Some(picture.jpeg(width, height, |transmission| libm::powf(transmission, GAMMA)))
 }
 
-/// N42.42-2012 with gross counts.
+/// Formats gross counts as an N42.42-2012 document.
 fn record(readings: &[ReadingContent], is_dated: bool) -> String {
     let samples = readings.iter().filter_map(|content| match content {
         ReadingContent::RadiationBackground(sample) => Some(("Background", sample)),
@@ -156,7 +157,7 @@ fn record(readings: &[ReadingContent], is_dated: bool) -> String {
     xml + "</RadInstrumentData>\n"
 }
 
-/// In the WCO Data Model.
+/// Formats the visit's declaration as WCO Data Model XML.
 fn declaration(visit: &Visit) -> String {
     let Manifest {
         size_type,

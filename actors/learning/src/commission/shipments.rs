@@ -1,4 +1,4 @@
-//! Which containers belong together, and splits that keep them together.
+//! Groups containers into shipments, and builds cross-validation folds that never split a shipment.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,15 @@ use super::picture::{Picture, Thumbnail};
 use super::source::Source;
 use crate::noise::Noise;
 
-/// A thumbnail is compared with at most so many others of similar brightness.
+/// Maximum number of similarly bright thumbnails to compare each thumbnail with.
 const NEIGHBOURS_MAX: usize = 2_000;
 
-/// Disjoint sets of containers, by their positions.
+/// A union-find structure over container indices, with one set per shipment.
 #[derive(Debug, Clone)]
 pub(super) struct Shipments(Vec<usize>);
 
 impl Shipments {
-    /// Containers that share a key are of one shipment.
+    /// Groups containers that share a key.
     pub(super) fn by_keys<'a>(keys: impl ExactSizeIterator<Item = &'a [String]>) -> Self {
         let mut shipments = Self((0..keys.len()).collect());
         let mut first = BTreeMap::new();
@@ -29,7 +29,8 @@ impl Shipments {
         shipments
     }
 
-    /// Joins containers whose images look the same, and returns such pairs, each container with one other.
+    /// Merges the shipments of containers with near-identical images. Returns the matched pairs; the search stops at
+    /// each container's first match.
     pub(super) fn join_alike(&mut self, thumbnails: &[(usize, &Thumbnail)]) -> Vec<(usize, usize)> {
         let mut sorted: Vec<_> = thumbnails.iter().map(|(at, one)| (one.sum(), *at, *one)).collect();
         sorted.sort_by_key(|(sum, at, _)| (*sum, *at));
@@ -46,7 +47,7 @@ impl Shipments {
         pairs
     }
 
-    /// The first container of the same shipment.
+    /// Returns the lowest container index in the same shipment.
     pub(super) fn of(&mut self, mut at: usize) -> usize {
         while self.0[at] != at {
             self.0[at] = self.0[self.0[at]];
@@ -61,10 +62,10 @@ impl Shipments {
     }
 }
 
-/// A number for each container, equal within a shipment. Every scan is read once, and handed to `visit` with its position.
+/// Returns a shipment ID for each container. Reads every scan once and passes it to `visit` with the container's index.
 ///
 /// # Errors
-/// The first of `visit`.
+/// Returns the first error from `visit`.
 pub fn shipments<E>(
     source: &dyn Source,
     mut visit: impl FnMut(usize, Result<Vec<ImageStrip>, String>) -> Result<(), E>,
@@ -81,23 +82,24 @@ pub fn shipments<E>(
     Ok((0..containers.len()).map(|at| shipments.of(at)).collect())
 }
 
-/// Which scans train, and which model may judge which shipment.
+/// The training set and the assignment of its shipments to cross-validation folds.
 #[derive(Debug, Clone)]
 pub(super) struct Split {
-    /// The containers that train, in random order of their shipments, each with its fold.
+    /// `(container, fold)` pairs, with shipments in random order.
     pub(super) training: Vec<(usize, usize)>,
-    /// The fold of each shipment that has a part in training.
+    /// The fold of each shipment in the training set.
     folds: BTreeMap<usize, usize>,
 }
 
 impl Split {
-    /// Deals whole shipments to the folds until `most` scans train. `scans` are containers with their shipments.
+    /// Assigns whole shipments to folds until the training set has `max_scans` scans. `scans` holds
+    /// `(container, shipment)` pairs.
     pub(super) fn deal(scans: &[(usize, usize)], folds: usize, most: usize, seed: u64) -> Self {
         let mut shipments: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (container, shipment) in scans {
             shipments.entry(*shipment).or_default().push(*container);
         }
-        // One large shipment must not take the place of all others.
+        // Prevent one large shipment from dominating the training set.
         let of_one_most = if scans.len() > most { most / (4 * folds) } else { most };
         let mut sizes = vec![0; folds];
         let mut split = Self {
@@ -117,20 +119,20 @@ impl Split {
         split
     }
 
-    /// Lets one more container train, in the fold of its shipment.
+    /// Adds a container to the training set, in its shipment's fold.
     pub(super) fn add(&mut self, container: usize, shipment: usize, folds: usize) {
         let next = self.folds.len() % folds;
         self.training
             .push((container, *self.folds.entry(shipment).or_insert(next)));
     }
 
-    /// The fold whose model has not seen this shipment; none if no model has.
+    /// Returns the fold that holds out this shipment, or `None` if the shipment is not in the training set.
     pub(super) fn fold_of(&self, shipment: usize) -> Option<usize> {
         self.folds.get(&shipment).copied()
     }
 }
 
-/// In an order that the seed fixes.
+/// Shuffles `items` deterministically from `seed`.
 pub(super) fn shuffled<T>(mut items: Vec<T>, seed: u64) -> Vec<T> {
     let mut noise = Noise::new(seed, 0);
     for last in (1..items.len()).rev() {

@@ -1,4 +1,4 @@
-//! Where the containers of a site come from.
+//! The input to commissioning: the `Source` trait and its directory-based implementation.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ use crate::recorded::labels::{HONEST, Label, SUSPICIOUS, UNREADABLE};
 use crate::recorded::{self, Unreadable};
 use crate::scan_file::Scan;
 
-/// Classes of a scan that shows nothing but other goods than declared, or a source too small to see.
+/// Label classes with no visible hidden object: misdeclared goods, and radioactive sources too small to see.
 const NO_OBJECT: [&str; 6] = [
     "undeclared",
     "misdeclared",
@@ -26,69 +26,70 @@ const NO_OBJECT: [&str; 6] = [
 /// One container visit, without its readings.
 #[derive(Debug, Clone, Default)]
 pub struct Container {
-    /// For people.
+    /// The display name.
     pub name: String,
-    /// What is really inside: [`HONEST`], or any other word. [`SUSPICIOUS`] and [`UNREADABLE`] say that nobody knows.
+    /// The ground-truth label: [`HONEST`], or any other word for a find. [`SUSPICIOUS`] and [`UNREADABLE`] mean that
+    /// the content is unknown.
     pub class: String,
-    /// Its scan shows a hidden object.
+    /// Whether the scan shows a hidden object.
     pub hides_object: bool,
-    /// [`Source::marks`] has the places of its find or suspicion.
+    /// Whether [`Source::marks`] returns regions for the find or suspicion.
     pub marked: bool,
-    /// What is declared.
+    /// The declared contents.
     pub manifest: Manifest,
-    /// Its number, if the manifest is a declaration that is to be weighed.
+    /// The container number. Set only if the manifest is a declaration that should be used as evidence.
     pub declared: Option<EquipmentId>,
-    /// The name of its X-ray image, if it has one.
+    /// The name of the X-ray image, if any.
     pub scan: Option<String>,
-    /// Its scanner recorded it together with another container.
+    /// Whether the container was scanned together with another one.
     pub paired: bool,
-    /// The name of its portal pass, if it has one.
+    /// The name of the portal pass, if any.
     pub pass: Option<String>,
     /// The portal that recorded the pass; may be empty.
     pub portal: String,
-    /// Evidence of other sources, which is taken as it was recorded.
+    /// Recorded evidence from other sources, used unchanged.
     pub recorded: Vec<Evidence>,
-    /// Containers that share any of these are of one shipment.
+    /// Containers that share any key belong to the same shipment.
     pub shipment_keys: Vec<String>,
 }
 
-/// The containers of a site. Readings are asked for several times, and never all at once.
+/// Provides a site's containers. Readings are loaded on demand, possibly several times, and never all at once.
 pub trait Source: Sync {
-    /// All of them.
+    /// Returns all containers.
     fn containers(&self) -> &[Container];
 
-    /// The scan or the pass of the container at this position.
+    /// Loads the scan or portal pass of the container at `index`.
     ///
     /// # Errors
-    /// Why it cannot be read.
+    /// Fails if the readings cannot be loaded.
     fn readings(&self, at: usize, modality: Modality) -> Result<Vec<ReadingContent>, String>;
 
-    /// What is known to be unreadable before any reading is asked for.
+    /// Returns the files already known to be unreadable before any readings are loaded.
     fn unreadable(&self) -> &[Unreadable];
 
-    /// Files that are of no container.
+    /// Returns the files that do not belong to any container.
     fn unused(&self) -> &[String] {
         &[]
     }
 
-    /// The scan of the container at this position.
+    /// Loads the X-ray strips of the container at `index`.
     ///
     /// # Errors
-    /// Why it cannot be read.
+    /// Fails if the scan cannot be loaded.
     fn strips(&self, at: usize) -> Result<Vec<ImageStrip>, String> {
         Ok(strips_of(&self.readings(at, Modality::Radiography)?))
     }
 
-    /// The marks on that scan, in pixels of its `strips`.
+    /// Returns the marked regions of a container's scan, in the pixel coordinates of its strips.
     ///
     /// # Errors
-    /// When one lies outside the image.
+    /// Fails if a region lies outside the image.
     fn marks(&self, _at: usize, _strips: &[ImageStrip]) -> Result<Vec<Bounds>, String> {
         Ok(Vec::new())
     }
 }
 
-/// The containers of a directory.
+/// A source that reads containers from a directory.
 #[derive(Debug, Clone)]
 pub struct FolderSource {
     directory: PathBuf,
@@ -97,17 +98,17 @@ pub struct FolderSource {
 }
 
 impl Container {
-    /// Whether nothing is known against it.
+    /// Returns whether the container is presumed compliant.
     pub fn is_honest(&self) -> bool {
         self.class == HONEST
     }
 
-    /// Whether it is known to carry something. An analyst's verdict is no find.
+    /// Returns whether the container has a confirmed find. An analyst's verdict alone does not count.
     pub fn is_find(&self) -> bool {
         is_find(&self.class)
     }
 
-    /// Whether an analyst suspects it, and no examination has settled that.
+    /// Returns whether an analyst marked the container suspicious and there is no examination result.
     pub fn is_suspicious(&self) -> bool {
         self.class == SUSPICIOUS
     }
@@ -117,7 +118,7 @@ impl FolderSource {
     /// Lists a directory, as [`Folder::read`] does.
     ///
     /// # Errors
-    /// When the directory or its labels cannot be read.
+    /// Fails if the directory or its labels cannot be read.
     pub fn open(directory: &Path) -> Result<Self, FolderError> {
         let folder = Folder::read(directory)?;
         Ok(Self {

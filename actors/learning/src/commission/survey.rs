@@ -1,4 +1,5 @@
-//! The first reading of all files: what is unreadable, what is there twice, and what all sources but the X-ray scanner say.
+//! The first pass over the input: finds unreadable and duplicate files, and computes the evidence of every source
+//! except the X-ray scanner.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -14,21 +15,21 @@ use super::{Run, judging};
 use crate::parallel;
 use crate::recorded::Unreadable;
 
-/// A container with something to judge.
+/// A container with a usable scan or portal pass.
 #[derive(Debug, Clone)]
 pub(super) struct Member<'a> {
-    /// Its position in the source.
+    /// Index into the source's containers.
     pub(super) at: usize,
     pub(super) container: &'a Container,
-    /// The same for all containers of a shipment.
+    /// An ID shared by all containers in a shipment.
     pub(super) shipment: usize,
     pub(super) has_scan: bool,
     pub(super) has_pass: bool,
-    /// Of all sources but the X-ray scanner.
+    /// Evidence from every source except the X-ray scanner.
     pub(super) evidence: Vec<Evidence>,
 }
 
-/// What one reading of a container's files left.
+/// The result of reading one container's files. Each `u64` is a content hash for duplicate detection.
 #[derive(Default)]
 struct Surveyed {
     scan: Option<(u64, Thumbnail)>,
@@ -104,7 +105,7 @@ fn look(run: &Run<'_>, at: usize) -> Surveyed {
     Surveyed { scan, pass, ..seen }
 }
 
-/// Equal for passes with the same counts.
+/// Hashes the counts of a pass, for duplicate detection.
 fn fingerprint(pass: &[ReadingContent]) -> u64 {
     let mut hasher = DefaultHasher::new();
     for content in pass {
@@ -119,8 +120,8 @@ fn fingerprint(pass: &[ReadingContent]) -> u64 {
     hasher.finish()
 }
 
-/// Of equal scans or passes one is kept. A find goes before a suspicion, and that before a copy that is presumed honest.
-/// Two honest containers on one trailer both count, because a lane holds both for their image.
+/// Keeps one of each set of identical scans or passes, preferring a find, then a suspicious copy, then a compliant one.
+/// Two compliant containers on one trailer are both kept, because a lane would hold both for their shared image.
 fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed], shipments: &mut Shipments) -> Vec<Copied> {
     let mut order: Vec<usize> = (0..containers.len()).collect();
     order.sort_by_key(|at| (!containers[*at].is_find(), containers[*at].is_honest()));
@@ -150,7 +151,7 @@ fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed], shipments: &
             .pass
             .take_if(|(hash, _)| is_copy(*hash, at, &containers[at].pass));
     }
-    // The scan that is kept also shows the shipments of its copies.
+    // The retained scan also represents its duplicates, so merge their shipments.
     for (at, hash) in hashes {
         shipments.join(at, first[&hash].0);
     }

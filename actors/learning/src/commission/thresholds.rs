@@ -1,7 +1,7 @@
-//! Thresholds for a hold rate, from the scores of honest containers.
+//! Tunes thresholds to a target hold rate, using the scores of compliant containers.
 //!
-//! The narcotics weight of an image is the detector's score for any hidden object, so the narcotics threshold carries the hold
-//! rate. Those of the other families are only ever raised, and the nuclear one is never changed.
+//! An image's narcotics weight is the detector's score for any hidden object, so the narcotics threshold controls the
+//! hold rate. Other families' thresholds are only ever raised, and the nuclear thresholds never change.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::id::Timestamp;
@@ -9,29 +9,29 @@ use portcullis_domain::policy::{FamilyRule, ODDS_LIMIT, Policy, Tier};
 
 use super::judging::Trial;
 
-/// The families of hidden objects, the one that carries the hold rate first.
+/// Threat families that appear as hidden objects. The first one's threshold controls the hold rate.
 pub(super) const OBJECTS: [ThreatFamily; 4] = [
     ThreatFamily::Narcotics,
     ThreatFamily::Explosives,
     ThreatFamily::Weapons,
     ThreatFamily::People,
 ];
-/// The level of a container that no threshold on objects releases.
+/// Sentinel level for a container that is held regardless of the object thresholds.
 pub(super) const HELD_ANYWAY: i32 = i32::MAX;
 
-/// The share of the holds that undeclared goods may cause, and the share that may be exams.
+/// Maximum fraction of the hold budget for undeclared goods and, separately, for examinations.
 const PART: f64 = 0.2;
-/// A threshold lies at least this far above the prior, or a container without evidence would be held. Milli-decibans.
+/// Minimum distance of a threshold above the prior, in milli-decibans. Prevents holding containers without evidence.
 const WEIGHT_MIN: i32 = 500;
-/// How far above the highest honest score a threshold lies that is to hold none.
+/// Distance above the highest compliant score for a threshold that should hold nothing, in milli-decibans.
 const MARGIN: i32 = 500;
 
-/// Tells how far a container is towards being held for an object.
+/// Computes a trial's level: a single score to compare with the object thresholds.
 #[derive(Debug, Clone)]
 pub(super) struct Levels {
-    /// With the thresholds of objects out of reach.
+    /// The policy with its object thresholds set too high to trigger.
     without_objects: Policy,
-    /// The rules of [`OBJECTS`] in the base policy.
+    /// The base policy's rules for [`OBJECT_FAMILIES`].
     base: Vec<FamilyRule>,
     now: Timestamp,
 }
@@ -55,7 +55,7 @@ impl Levels {
         }
     }
 
-    /// The highest threshold, above the prior, at which the container is held.
+    /// Returns the highest threshold, relative to the prior, at which the container is held.
     pub(super) fn level(&self, trial: &Trial<'_>) -> i32 {
         let verdict = trial.verdict(&self.without_objects, self.now);
         if verdict.tier != Tier::Release {
@@ -68,7 +68,7 @@ impl Levels {
     }
 }
 
-/// Raises the thresholds of undeclared goods until they hold no more than their part.
+/// Raises the thresholds for undeclared goods until they use at most `SUB_BUDGET_SHARE` of the hold budget.
 pub(super) fn limit_undeclared(policy: &mut Policy, honest: &[&Trial<'_>], rate: f64, now: Timestamp) {
     let family = ThreatFamily::Undeclared;
     let scores = honest.iter().map(|trial| trial.verdict(policy, now).scores.of(family));
@@ -78,7 +78,8 @@ pub(super) fn limit_undeclared(policy: &mut Policy, honest: &[&Trial<'_>], rate:
     }
 }
 
-/// Sets the thresholds of objects so that as many containers are held as the rate allows. `levels` are those of honest ones.
+/// Sets the object thresholds to hold as many containers as `rate` allows. `levels` are the levels of the compliant
+/// containers.
 pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
     let levels = descending(levels.to_vec());
     let counts = [with_room_for_scores(&levels, rate), allowed(levels.len(), rate * PART)];
@@ -92,8 +93,10 @@ pub(super) fn set(policy: &mut Policy, levels: &[i32], rate: f64) {
     }
 }
 
-/// How many of these descending levels to hold. Scores keep half of what the rate allows, even if unpenetrated loads and other
-/// certain holds use it up, or the policy would find next to nothing. That may exceed the rate, by at most as much again.
+/// Returns how many containers to hold, given `levels` in descending order.
+///
+/// Half of the budget is reserved for score-based holds, even if opaque loads and other unconditional holds exhaust it.
+/// Otherwise the policy would detect almost nothing. The result can therefore be up to twice the budget.
 fn with_room_for_scores(levels: &[i32], rate: f64) -> usize {
     let (allowed, anyway) = (
         allowed(levels.len(), rate),
@@ -108,7 +111,7 @@ fn raise(rule: &mut FamilyRule, review: i32, exam: i32) {
     rule.exam = (rule.exam + by).max(exam);
 }
 
-/// How many of so many containers a rate allows.
+/// Returns how many of `containers` may be held at `rate`.
 pub(super) fn allowed(containers: usize, rate: f64) -> usize {
     (containers as f64 * rate + 1e-9) as usize
 }
@@ -118,8 +121,8 @@ pub(super) fn descending(mut scores: Vec<i32>) -> Vec<i32> {
     scores
 }
 
-/// A threshold that at most `count` of these descending scores reach, or only those held anyway if they are more. It lies midway
-/// between the last score that is held and the first that is not.
+/// Returns a threshold that holds at most `count` of the descending `scores`, or only the unconditional holds if they
+/// exceed `count`. The threshold is midway between the lowest held score and the highest released score.
 pub(super) fn holding(scores: &[i32], count: usize) -> i32 {
     let anyway = scores.partition_point(|score| *score == HELD_ANYWAY);
     let Some(released) = scores.get(count.max(anyway)) else {

@@ -1,4 +1,5 @@
-//! Image models: one for the policy, and one for each fold, which has not seen the shipments that it judges.
+//! Trains the policy's image model, plus one model per cross-validation fold for scoring that fold's held-out
+//! shipments.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,28 +15,28 @@ use crate::site_images::{self, Examples};
 
 const FOLDS: usize = 5;
 const FOLDS_QUICK: usize = 3;
-/// The most real finds that train.
+/// Maximum number of real finds used for training.
 const FINDS_MAX: usize = 200;
-/// Many suspicions are false, so at most one trains for so many honest scans.
+/// Many suspicions are false, so training uses at most one suspicious scan per this many compliant scans.
 const HONEST_PER_SUSPICION: usize = 5;
-/// A quick run takes as few examples from a scan as a full run does from one of so many.
+/// A quick run samples examples as if the training set had at least this many scans, which yields fewer examples per
+/// scan.
 const QUICK_AS_IF: usize = 500;
 
-/// The models of a run.
 pub(super) struct Trained {
-    /// From all training scans.
+    /// The final model, trained on the whole training set.
     pub(super) model: Arc<ImageModel>,
     folds: Vec<Arc<ImageModel>>,
-    /// Of the same folds, from half of their scans; none in a quick run, or if those are too few.
+    /// Fold models trained on half of their scans, for the learning curve. Empty in a quick run, or if there are too
+    /// few scans.
     halves: Vec<Arc<ImageModel>>,
     split: Split,
-    /// Honest scans, finds and suspicious scans that trained.
+    /// Numbers of compliant scans, finds and suspicious scans used for training.
     pub(super) scans: usize,
     pub(super) finds: usize,
     pub(super) suspicious: usize,
 }
 
-/// A scan that trains.
 struct Teacher {
     examples: Examples,
     fold: usize,
@@ -44,26 +45,26 @@ struct Teacher {
 }
 
 impl Trained {
-    /// A model that has not seen this shipment.
+    /// Returns a model that was not trained on this shipment.
     pub(super) fn judge_of(&self, shipment: usize) -> &Arc<ImageModel> {
         self.split
             .fold_of(shipment)
             .map_or(&self.model, |fold| &self.folds[fold])
     }
 
-    /// Honest scans that the model of a fold trains on.
+    /// Returns the number of compliant scans that each fold model is trained on.
     pub(super) fn scans_of_a_fold(&self) -> usize {
         self.scans - self.scans / self.folds.len()
     }
 
-    /// A model from half the scans that has not seen this shipment, for shipments in a fold.
+    /// Returns the half-data model that holds out this shipment, if there is one and the shipment is in a fold.
     pub(super) fn half_judge_of(&self, shipment: usize) -> Option<ImageWeighing> {
         let model = self.halves.get(self.split.fold_of(shipment)?)?;
         Some(ImageWeighing::Learned(Arc::clone(model)))
     }
 }
 
-/// Scans that cannot train are added to `untrained`; they are judged all the same.
+/// Trains all models. Scans that are unusable for training are added to `untrained`, but are still evaluated later.
 pub(super) fn train(
     run: &Run<'_>,
     members: &[Member<'_>],
@@ -89,7 +90,7 @@ pub(super) fn train(
     let made = parallel::map(
         &split.training,
         &|(index, _)| examples(run, &members[*index], as_if),
-        &|done, of| progress("Projecting threats into training scans", done, of),
+        &|done, total| progress("Projecting threats into training scans", done, total),
     );
     let mut teachers = Vec::new();
     for ((index, fold), examples) in split.training.iter().zip(made) {
@@ -111,22 +112,23 @@ pub(super) fn train(
     if scans < SCANS_MIN {
         let first = untrained.first().map(|one| format!("{}: {}", one.file, one.error));
         return Err(CommissionError::Training(format!(
-            "only {scans} compliant scans can train, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; the first that cannot is {}",
+            "only {scans} compliant scans are usable for training, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; first unusable scan: {}",
             first.unwrap_or_default()
         )));
     }
 
-    // A site model of the base policy may have seen these very scans, so only a simulated one helps.
+    // The base policy's site model may have been trained on these scans, so reuse only a model trained on simulated
+    // data.
     let general = match &run.models.images {
         ImageWeighing::Learned(base) if teachers.iter().all(|one| one.examples.look().is_coarse()) => base.exports(),
         _ => None,
     };
-    // Decided once, so that the models of the folds are of the same kind as the one that they calibrate.
+    // Decide this once, so that the fold models have the same structure as the final model that they calibrate.
     let shipments = BTreeSet::from_iter(split.training.iter().map(|(index, _)| members[*index].shipment));
     let general = general.filter(|_| shipments.len() <= site_images::GENERAL.1);
     let general = general.and_then(ImageModel::site).map(|site| &site.classifier);
 
-    // The fold that is left out, and how many of the other teachers are taken.
+    // Each job is a held-out fold and a divisor: 1 trains on all remaining scans, 2 on half of them.
     let mut jobs = vec![(None, 1)];
     let shares = if run.options.quick { &[1][..] } else { &[1, 2] };
     jobs.extend(
@@ -135,7 +137,7 @@ pub(super) fn train(
             .flat_map(|share| (0..folds).map(move |fold| (Some(fold), *share))),
     );
     let fit = |(left_out, share): &(Option<usize>, usize)| {
-        let of = |honest: bool| {
+        let select = |honest: bool| {
             let others = teachers
                 .iter()
                 .filter(|one| one.honest == honest && Some(one.fold) != *left_out);
@@ -143,10 +145,10 @@ pub(super) fn train(
             others.truncate(others.len().div_ceil(*share));
             others
         };
-        let examples = [of(true), of(false)].concat();
+        let examples = [select(true), select(false)].concat();
         site_images::train_beside(general, &examples, &run.options.name, run.options.seed, &|_, _| ()).map(Arc::new)
     };
-    let mut models = parallel::map(&jobs, &fit, &|done, of| progress("Training", done, of));
+    let mut models = parallel::map(&jobs, &fit, &|done, total| progress("Training", done, total));
     let halves: Result<Vec<_>, _> = models.split_off(1 + folds).into_iter().collect();
     let models: Result<Vec<_>, _> = models.into_iter().collect();
     let mut folds = models.map_err(|error| CommissionError::Training(error.to_string()))?;

@@ -1,4 +1,5 @@
-//! Every scan judged by a model that has not seen its shipment: as it is, with projected threats, and with another HS heading.
+//! Scores each scan with a model that was not trained on its shipment: unmodified, with projected threats, and with a
+//! swapped HS heading.
 
 use std::sync::Arc;
 
@@ -16,10 +17,11 @@ use super::{CommissionError, Run, external};
 use crate::parallel;
 use crate::projection::{Shape, project};
 
-/// The most honest scans that get projections; all are judged as they are.
+/// Maximum number of compliant scans that receive projected threats. All scans are scored unmodified.
 const PROJECTED_MAX: usize = 250;
 const PROJECTED_MAX_QUICK: usize = 15;
-/// With few scans, each gets each shape up to so many times, until there are [`OF_A_SHAPE`] projections of a shape.
+/// In small data sets, each shape is projected into each scan up to this many times, aiming for
+/// [`PROJECTIONS_PER_SHAPE`] in total.
 const ROUNDS_MAX: usize = 3;
 const OF_A_SHAPE: usize = 60;
 
@@ -28,9 +30,9 @@ const OF_A_SHAPE: usize = 60;
 pub(super) struct Projection<'a> {
     pub(super) trial: Trial<'a>,
     pub(super) shape: Shape,
-    /// Makes the same projection again.
+    /// Seed for reproducing the projection.
     pub(super) seed: u64,
-    /// As the model from half the scans sees it.
+    /// The same projection, scored by the model trained on half of the scans.
     pub(super) half: Option<Trial<'a>>,
 }
 
@@ -40,9 +42,9 @@ pub(super) struct Tried<'a> {
     pub(super) plain: Trial<'a>,
     pub(super) half: Option<Trial<'a>>,
     pub(super) projections: Vec<Projection<'a>>,
-    /// With a heading that the model knows in place of the declared one.
+    /// The scan with its declared HS heading replaced by another one that the model was trained on.
     pub(super) swapped: Option<Trial<'a>>,
-    /// The external algorithm's scores for projections of the training shapes, which calibrate it.
+    /// The external algorithm's scores on projections of the training shapes, used for its calibration.
     pub(super) calibration: Vec<Score>,
 }
 

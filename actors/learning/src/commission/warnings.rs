@@ -1,9 +1,9 @@
-//! Results that the report shows first, because they may be a reason not to use the policy.
+//! Builds the warnings at the top of the report: results that may be a reason not to use the policy.
 
 use super::percent;
 use super::report::{ByLoad, Report, Thresholds};
 
-/// A change of a threshold is large from here on: a factor of four in odds.
+/// Smallest threshold change that causes a warning: a factor of four in odds.
 const LARGE_CHANGE_DECIBANS: f64 = 6.0;
 
 pub(super) fn of(report: &Report) -> Vec<String> {
@@ -33,7 +33,7 @@ pub(super) fn of(report: &Report) -> Vec<String> {
     warnings
 }
 
-/// Describes the change of the review threshold if it is large, or else that of the examination threshold.
+/// Describes a large change to the review threshold or, failing that, to the examination threshold.
 fn large_change(thresholds: &Thresholds) -> Option<String> {
     let Thresholds { family, before, after } = thresholds;
     let changes = [("review", after[0] - before[0]), ("examination", after[1] - before[1])];

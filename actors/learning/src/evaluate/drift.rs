@@ -1,5 +1,5 @@
-//! Whether the containers are still those that the policy was calibrated for, by the very charts that the ledger keeps of
-//! a running cluster. One device of each modality stands for all.
+//! Evaluates drift detection on simulated containers, using the same control charts as a running cluster's ledger. Each
+//! modality is represented by a single device.
 
 use portcullis_domain::drift::{ChartKey, Charts, DriftAlarm};
 use portcullis_domain::evidence::Evidence;
@@ -10,22 +10,23 @@ use super::fusion::labelled;
 use crate::policy::{false_alarm_every, judge, observed};
 use crate::world::World;
 
-/// Whether and when drift was noticed.
+/// Whether and when drift was detected.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Drift {
-    /// Containers after which the first chart alarmed, if any did.
+    /// Number of containers until the first alarm, if there was one.
     pub alarm_after: Option<u64>,
-    /// Which chart, and which way it went: `radiography falls`, `declarations rises`, `examined rises`.
+    /// The first alarm's chart and direction, such as `radiography falls`, `declarations rises` or `examined rises`.
     pub alarm_by: Option<String>,
-    /// Containers that were watched at most; 0 if the policy watches nothing.
+    /// Maximum number of containers monitored, or 0 if the policy has no drift charts.
     pub watched: u64,
-    /// Stated: one false alarm in so many containers at most, on average.
+    /// The design rate: on average, at most one false alarm per this many containers.
     pub false_alarm_every: u64,
-    /// Counted: false alarms in as many further containers of the world that the policy was calibrated in.
+    /// False alarms observed in another `watched` containers from the policy's calibration scenario.
     pub false_alarms: u64,
 }
 
-/// Watches a world's containers as they come; false alarms are counted in the world `still`.
+/// Runs the drift charts on `world`'s containers in arrival order, and counts false alarms on the drift-free `baseline`
+/// scenario.
 pub(super) fn watch(world: &World, still: &World, policy: &Policy, containers: u64, seed: u64) -> Drift {
     let Some(expected) = &policy.watch else {
         return Drift {
@@ -60,7 +61,7 @@ pub(super) fn watch(world: &World, still: &World, policy: &Policy, containers: u
     }
 }
 
-/// The containers after which something alarmed, from 1, each with what did. A chart that alarmed begins anew.
+/// Yields the alarms with the one-based number of the container that triggered them. A chart is reset after each alarm.
 fn alarms<'a>(
     world: &'a World,
     policy: &'a Policy,

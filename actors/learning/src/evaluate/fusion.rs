@@ -1,4 +1,4 @@
-//! The evaluation of a fusion policy.
+//! Evaluates a fusion policy on containers sampled from a simulated scenario.
 
 use std::collections::BTreeMap;
 
@@ -15,37 +15,39 @@ use crate::estimate::{Estimate, Share};
 use crate::policy::{Claims, Labelled, LearnOptions, judge, naive};
 use crate::world::{Container, Stratified, World};
 
-/// Containers that the naive policy is set and judged by, at most: enough for a tenth of a point.
+/// Sample size limit for calibrating the naive policy and estimating its claimed rates. Enough for a precision of 0.1
+/// percentage points.
 const NAIVE_MAX: u64 = 60_000;
-/// Containers that the drift charts watch, at most.
+/// Sample size limit for the drift charts.
 const WATCHED_MAX: u64 = 20_000;
 
-/// What is to be evaluated.
+/// Parameters of a fusion evaluation.
 #[derive(Debug, Clone)]
 pub struct FusionInput<'a> {
-    /// Where.
+    /// The scenario to sample from.
     pub world: &'a World,
-    /// Containers to draw.
+    /// Number of containers to sample.
     pub containers: u64,
-    /// Decides every draw. Take another one than the policy was learned with.
+    /// The random seed. Use a different seed from the one used to train the policy.
     pub seed: u64,
-    /// The world that the policy was calibrated in, where false alarms of its drift charts are counted; without, the same
-    /// world before anything changed.
+    /// The policy's calibration scenario, used to count false drift alarms. Defaults to `world`. Drift and deliberate
+    /// shielding are disabled for this count.
     pub calibrated_in: Option<&'a World>,
-    /// Which policy.
+    /// The policy to evaluate.
     pub policy: &'a Policy,
-    /// What it claims; without, it claims what its calibration table says of the containers drawn.
+    /// The policy's claimed error rates. Defaults to the rates that its calibration table predicts for the sample.
     pub claims: Option<&'a Claims>,
-    /// The budgets of needless holds, which the naive policy is set for too.
+    /// The false positive budget for reviews, used to calibrate the naive policy.
     pub needless_review: f64,
-    /// See `needless_review`.
+    /// The false positive budget for examinations, used to calibrate the naive policy.
     pub needless_exam: f64,
-    /// Hours of operation since the sensors were calibrated that containers are drawn from.
+    /// Containers are sampled from this many hours of operation after sensor calibration.
     pub hours: f64,
 }
 
 impl<'a> FusionInput<'a> {
-    /// With the budgets of the design (10 % needless review, 2 % needless exam) and a day of operation.
+    /// Creates an input with the default false positive budgets (10 % for reviews, 2 % for examinations) and one day of
+    /// operation.
     pub fn new(world: &'a World, policy: &'a Policy, containers: u64, seed: u64) -> Self {
         Self {
             world,
@@ -61,51 +63,51 @@ impl<'a> FusionInput<'a> {
     }
 }
 
-/// How good a policy is in a world.
+/// A policy's performance in a simulated scenario.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct FusionReport {
-    /// The world's name.
+    /// The scenario's name.
     pub world: String,
     /// The policy's name.
     pub policy: String,
-    /// Containers drawn.
+    /// Number of containers sampled.
     pub containers: u64,
     /// The seed.
     pub seed: u64,
-    /// What the policy did.
+    /// The policy's performance.
     #[serde(flatten)]
     pub measure: Measure,
-    /// What the plain sum did, that takes the sensors for independent, with thresholds for the same budgets.
+    /// Performance of a naive sum that assumes independent sensors, with thresholds set for the same budgets.
     pub naive: Measure,
-    /// The fewest misses that are possible at the policy's needless rates, on the same containers.
+    /// The lowest possible miss rate on the same containers at the policy's false positive rate.
     pub bayes_limit_missed: Estimate,
-    /// Of each family that occurs.
+    /// Results for each threat family in the sample.
     pub by_family: BTreeMap<&'static str, FamilyMeasure>,
-    /// Beside what customs reach in practice.
+    /// A comparison with published customs detection rates.
     #[serde(rename = "founding")]
     pub practice: Vec<Practice>,
-    /// Whether drift was noticed.
+    /// Drift detection results.
     pub drift: Drift,
 }
 
-/// What the policy did with one family.
+/// A policy's results for one threat family.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct FamilyMeasure {
-    /// Containers drawn with it.
+    /// Number of sampled containers with this threat.
     pub containers: u64,
-    /// Of those, released.
+    /// The fraction of those containers that were released.
     pub missed: Estimate,
-    /// Of those, sent to Exam.
+    /// The fraction of those containers that were sent to examination.
     pub examined: Estimate,
 }
 
-/// Evaluates a policy. `progress` is told how many containers are done, of how many.
+/// Evaluates a policy. `progress` receives the number of completed containers and the total.
 pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionReport {
     let world = input.world;
     let options = LearnOptions {
         needless_review: input.needless_review,
         needless_exam: input.needless_exam,
-        // Its calibration must be other containers than those that are judged below.
+        // Calibrate the naive policy on different containers from those evaluated below.
         seed: input.seed.wrapping_add(0x9e37_79b9_7f4a_7c15),
         ..LearnOptions::default()
     };
@@ -148,7 +150,7 @@ pub fn fusion(input: &FusionInput<'_>, progress: &dyn Fn(u64, u64)) -> FusionRep
     }
 }
 
-/// A container in the form that is judged.
+/// Converts a simulated container to a labelled sample, and returns both.
 pub(super) fn labelled(world: &World, container: Container, weight: f64) -> (Container, Labelled) {
     let labelled = Labelled {
         manifest: Manifest::default(),
@@ -179,7 +181,7 @@ fn verdict(world: &World, policy: &Policy, container: &Labelled) -> Judged {
 }
 
 impl FamilyMeasure {
-    /// What became of these containers.
+    /// Computes the miss and examination rates of these containers.
     pub(super) fn of<'a>(judged: impl Iterator<Item = &'a Judged>) -> Self {
         let (mut missed, mut examined, mut containers) = (Share::default(), Share::default(), 0);
         for one in judged {

@@ -1,4 +1,4 @@
-//! The evaluation of a policy on containers of simulated lanes.
+//! Evaluates a policy on containers scanned by simulated lanes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,58 +12,59 @@ use crate::estimate::{Estimate, Share, Tally};
 use crate::hiding::Hiding;
 use crate::policy::{Claims, Labelled, again, look};
 
-/// What a second look takes, minutes: the way to the other lane, the wait there and the pass. Assumed.
+/// Assumed duration of a rescan, including the drive to the other lane, queueing and the pass.
 const SECOND_LOOK_MINUTES: f64 = 3.0;
-/// Shares of second looks that the curve shows.
+/// Rescan rates at which the trade-off between misses and lane time is reported.
 const SHARES: [f64; 6] = [0.05, 0.1, 0.2, 0.3, 0.5, 1.0];
 
-/// How good a policy is on lanes.
+/// A policy's performance on simulated lanes.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LanesReport {
     /// The policy's name.
     pub policy: String,
-    /// Containers judged.
+    /// Number of containers evaluated.
     pub containers: u64,
-    /// What the policy did.
+    /// The policy's performance.
     #[serde(flatten)]
     pub measure: Measure,
-    /// Of each family that occurs.
+    /// Results for each threat family in the sample.
     pub by_family: BTreeMap<&'static str, FamilyMeasure>,
-    /// Of each way of hiding that occurs.
+    /// Results for each concealment method in the sample.
     pub by_hiding: BTreeMap<&'static str, FamilyMeasure>,
-    /// What looking again did; none if the policy or the lanes do not.
+    /// The effect of rescans, or `None` if the policy or the lanes do not rescan.
     pub second_looks: Option<SecondLooks>,
-    /// Beside what customs reach in practice.
+    /// A comparison with published customs detection rates.
     #[serde(rename = "founding")]
     pub practice: Vec<Practice>,
 }
 
-/// What second looks did, and what more or fewer would.
+/// The effect of rescans, at the policy's rescan rate and at other rates.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SecondLooks {
-    /// Containers that were looked at again, of all.
+    /// The fraction of containers that were rescanned.
     pub share: Estimate,
-    /// Threats that the same policy releases without second looks, of all threats.
+    /// The policy's miss rate without rescans.
     pub missed_without: Estimate,
-    /// Innocent containers that it holds without them, of all innocent ones.
+    /// The policy's false positive rate without rescans.
     pub needless_without: Estimate,
-    /// Misses against minutes, at the needless holds of the policy. The odds from which on containers are looked at again, and held
-    /// afterwards, are those that fit these containers.
+    /// Miss rate and lane time at several rescan rates, at the policy's false positive rate. The thresholds for
+    /// rescanning and for holding afterwards are fitted on the evaluated containers.
     pub by_share: Vec<AtShare>,
 }
 
-/// What a share of second looks comes to.
+/// Results at one rescan rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct AtShare {
-    /// Of all containers, looked at again.
+    /// The fraction of containers that are rescanned.
     pub share: f64,
-    /// Mean time of a container, second looks included.
+    /// Mean lane time per container, including rescans.
     pub minutes: f64,
-    /// Threats that are released, of all threats.
+    /// The fraction of threats that are released.
     pub missed: Estimate,
 }
 
-/// Judges labelled containers. Without `claims` the policy claims what its calibration table says of them.
+/// Evaluates a policy on labelled containers. If `claims` is `None`, the claimed rates are predicted from the policy's
+/// calibration table.
 pub fn lanes(policy: &Policy, containers: &[Labelled], claims: Option<&Claims>) -> LanesReport {
     let judged: Vec<Judged> = containers.iter().map(|container| judged(policy, container)).collect();
     let ways: BTreeSet<Hiding> = containers.iter().filter_map(|container| container.hiding).collect();
@@ -100,7 +101,7 @@ fn judged(policy: &Policy, container: &Labelled) -> Judged {
     } else {
         last.max().unwrap_or(0)
     };
-    // Samples are seconds.
+    // Each sample lasts one second.
     let minutes = f64::from(through) / 60.0 + if looked.again { SECOND_LOOK_MINUTES } else { 0.0 };
     Judged::new(container.content, container.weight, &looked.verdict, policy, minutes)
 }

@@ -1,4 +1,4 @@
-//! The Bayes limit: what nobody could do better with one pass, knowing everything about the world but the content.
+//! The Bayes limit: the best possible single-pass performance, given full knowledge of the scenario's parameters.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use crate::binormal::Correlation;
 use crate::estimate::{Estimate, Share};
 use crate::world::{Container, Look, World};
 
-/// The likelihood ratio of a threat, with the true dependence, drift and habits of shielding of a world.
+/// Computes exact likelihood ratios from a scenario's true sensor correlations, drift and deliberate shielding rates.
 pub(super) struct Limit<'a> {
     world: &'a World,
-    /// By which sensors saw, one bit each: how to weigh their scores.
+    /// Cached score weights, keyed by the bitmask of sensors that produced a score.
     seen: BTreeMap<u64, SensorSubset>,
 }
 
-/// For one set of sensors that saw.
+/// Optimal score weights for one subset of sensors.
 struct SensorSubset {
     /// For each family that occurs: its share of threats, R^-1 d, and d^T R^-1 d / 2.
     families: Vec<(f64, Vec<f64>, f64)>,
@@ -30,8 +30,8 @@ impl<'a> Limit<'a> {
         }
     }
 
-    /// ln of the likelihood ratio, threat as it occurs against none, of everything the sensors gave. The test on it has the
-    /// fewest misses of all with as many needless holds (Neyman and Pearson).
+    /// Returns the natural log of the likelihood ratio of all sensor results, for the scenario's threat mix against no
+    /// threat. By the Neyman-Pearson lemma, thresholding it minimises misses at any false positive rate.
     pub(super) fn log_ratio(&mut self, container: &Container) -> f64 {
         let mut bits = 0;
         let mut scores = Vec::new();
@@ -79,7 +79,7 @@ impl SensorSubset {
         let sensors: Vec<usize> = (0..world.sensors.len())
             .filter(|index| bits >> index & 1 == 1)
             .collect();
-        // A part of a positive definite matrix is one too; without one, independence is the nearest to it.
+        // A principal submatrix is always positive definite. If the factorisation still fails, assume independence.
         let part = world
             .dependence
             .part(&sensors)
@@ -103,7 +103,8 @@ impl SensorSubset {
     }
 }
 
-/// Missed at a needless rate, from ln likelihood ratio, whether it is a threat, and weight of each container.
+/// Returns the miss rate at a false positive rate. `ratios` holds `(log-likelihood ratio, is_threat, weight)` for each
+/// container.
 pub(super) fn missed(ratios: &[(f64, bool, f64)], needless: f64) -> Estimate {
     let innocent: f64 = ratios.iter().filter(|one| !one.1).map(|one| one.2).sum();
     let mut left = needless * innocent;

@@ -1,4 +1,4 @@
-//! What one policy did with all containers.
+//! Aggregates a policy's verdicts into performance metrics.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::fusion::Verdict;
@@ -9,19 +9,19 @@ use super::ranking::{auc, ece};
 use crate::estimate::{Estimate, Share, Tally};
 use crate::policy::{Claims, highest};
 
-/// What is kept of one verdict.
+/// A summary of one container's verdict, with its ground truth and sample weight.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Judged {
     pub(super) content: Option<ThreatFamily>,
     pub(super) weight: f64,
     pub(super) tier: Tier,
-    /// The highest score, milli-decibans.
+    /// The highest family score, in milli-decibans.
     pub(super) score: i32,
-    /// What the policy's table makes of it, millionths.
+    /// The threat probability from the policy's calibration table, in parts per million.
     pub(super) ppm: u32,
     pub(super) minutes: f64,
     pub(super) stopped: bool,
-    /// Something required was not there, could not see, or was too old, though the pass was not cut short.
+    /// Required evidence was missing, shielded or stale, although the pass was not stopped early.
     pub(super) unseen: bool,
 }
 
@@ -47,44 +47,44 @@ impl Judged {
     }
 }
 
-/// Lane time of a container, minutes.
+/// Lane time per container, in minutes.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct LaneMinutes {
-    /// On average.
+    /// The mean.
     pub mean: f64,
-    /// 95 of 100 take at most so long.
+    /// The 95th percentile.
     pub p95: f64,
 }
 
-/// What one policy did; every share has a 95 % interval.
+/// A policy's performance metrics. Every rate has a 95 % confidence interval.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Measure {
-    /// Threats that were released, of all threats.
+    /// The fraction of threats that were released.
     pub missed: Estimate,
-    /// Innocent containers that were reviewed, of all innocent ones; those that could not be seen are among them.
+    /// The fraction of compliant containers that were sent to review, including those with inconclusive evidence.
     pub needless_review: Estimate,
-    /// Innocent containers that were examined, of all innocent ones.
+    /// The fraction of compliant containers that were sent to examination.
     pub needless_exam: Estimate,
-    /// `missed` as the policy claims it.
+    /// The policy's claimed value for `missed`.
     pub claimed_missed: Estimate,
-    /// `needless_review` and `needless_exam` together as the policy claims them.
+    /// The policy's claimed value for the sum of `needless_review` and `needless_exam`.
     pub claimed_needless: Estimate,
-    /// Innocent containers held because something required was not there or could not see, of all innocent ones: a part of
-    /// the needless ones that no threshold changes.
+    /// The fraction of compliant containers that were held because required evidence was missing or inconclusive. These
+    /// false positives do not depend on any threshold.
     pub unseen: Estimate,
-    /// Area under the curve of the highest score.
+    /// Area under the ROC curve of the highest family score.
     pub auc: Estimate,
     /// Expected calibration error of the probability of a threat.
     pub ece: f64,
     /// Time in the lane.
     pub lane_minutes: LaneMinutes,
-    /// Containers whose pass was stopped early, of all.
+    /// The fraction of passes that were stopped early.
     pub stopped_early: Estimate,
-    /// Threats among the containers held.
+    /// Positive predictive value: the fraction of held containers that carry a threat.
     pub ppv: Estimate,
 }
 
-/// Without claims from its calibration, a policy claims what its table says of these containers.
+/// Computes the metrics. If `claims` is `None`, the claimed rates are predicted from the policy's calibration table.
 pub(super) fn measure(judged: &[Judged], claims: Option<&Claims>) -> Measure {
     let mut tally = Tally::default();
     let (mut unseen, mut stopped) = (Share::default(), Share::default());
@@ -114,7 +114,8 @@ pub(super) fn measure(judged: &[Judged], claims: Option<&Claims>) -> Measure {
     }
 }
 
-/// Rates of exclusive events. Their errors are nearly independent, so half-widths add in squares.
+/// Adds the rates of mutually exclusive events. Their errors are nearly independent, so the half-widths add in
+/// quadrature.
 pub(super) fn sum(a: Estimate, b: Estimate) -> Estimate {
     let value = a.value + b.value;
     let root = |x: f64, y: f64| libm::sqrt(x * x + y * y);
@@ -125,7 +126,7 @@ pub(super) fn sum(a: Estimate, b: Estimate) -> Estimate {
     }
 }
 
-/// Expected shares by the table's probabilities, without a look at the truth.
+/// Predicts the miss and false positive rates from the calibrated probabilities, without using the ground truth.
 fn by_table(judged: &[Judged]) -> (Estimate, Estimate) {
     let (mut missed, mut needless) = (Share::default(), Share::default());
     for one in judged {

@@ -1,7 +1,8 @@
-//! How good a fusion policy is in a world whose truth is known.
+//! Evaluates fusion policies in simulated scenarios with known ground truth.
 //!
-//! [`fusion`] draws containers (threats over-sampled and weighted back), has the domain judge each of them, and compares.
-//! Beside the policy stand the naive sum, the world's Bayes limit on the same containers, and what customs reach in practice.
+//! [`fusion`] samples containers (oversampling threats and reweighting them), runs the domain's decision logic on each,
+//! and compares the verdicts with the truth. It reports three baselines: the naive sum, the scenario's Bayes limit on
+//! the same containers, and published customs detection rates.
 
 mod drift;
 mod fusion;

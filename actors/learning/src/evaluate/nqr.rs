@@ -1,4 +1,5 @@
-//! What the NQR check finds in simulated packages: the smallest mass of each threat, and its false alarms.
+//! Evaluates the NQR check on simulated packages: the smallest detectable mass of each threat, and the false alarm
+//! rate.
 
 use portcullis_detectors::nqr::{Check, Detection, LineTable};
 use portcullis_domain::manifest::Manifest;
@@ -7,42 +8,44 @@ use serde::Serialize;
 
 use crate::parallel;
 
-/// The masses that are tried, kilograms.
+/// The threat masses to test, in ascending order.
 const MASSES_KG: [f64; 16] = [
     0.01, 0.02, 0.03, 0.05, 0.1, 0.2, 0.3, 0.5, 1.0, 2.0, 3.0, 5.0, 10.0, 20.0, 30.0, 50.0,
 ];
-/// The mass of a look-alike, kilograms.
+/// The test mass for benign substances that resemble a threat.
 const LOOK_ALIKE_KG: f64 = 20.0;
-/// So many times more empty packages are checked than of any other kind.
+/// Sample size for empty packages, as a multiple of that for other kinds.
 const EMPTY_TIMES: u32 = 5;
 
-/// What the check did with simulated packages.
+/// Results of the NQR check on simulated packages.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct NqrReport {
-    /// For each threat: packages with the smallest mass that is found nine times in ten, or with the largest that was tried.
+    /// For each threat, the trials at the smallest mass with 90 % detection, or at the largest tested mass if none
+    /// reaches that.
     pub threats: Vec<NqrTrials>,
-    /// Empty packages, and those with a look-alike.
+    /// Trials with empty packages and with benign look-alike substances.
     pub benign: Vec<NqrTrials>,
 }
 
-/// Packages of one kind.
+/// Results for one substance at one mass.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct NqrTrials {
-    /// What they contain.
+    /// The substance in the packages.
     pub substance: &'static str,
-    /// How much of it, kilograms.
+    /// The mass per package, in kilograms.
     pub kg: f64,
-    /// How many were checked.
+    /// Number of packages checked.
     pub packages: u32,
-    /// Those in which it was named.
+    /// Number of packages in which the substance was identified.
     pub found: u32,
-    /// Those with an alarm for anything else.
+    /// Number of packages that raised an alarm for a different substance.
     pub false_alarms: u32,
-    /// Those in which it masked all lines of a threat.
+    /// Number of packages in which the substance masked all spectral lines of a threat.
     pub masking: u32,
 }
 
-/// Checks so many packages of each substance and mass. `progress` is told how many substances are done, of how many.
+/// Checks `packages` packages per substance and mass. `progress` receives the number of completed substances and the
+/// total.
 pub fn nqr(packages: u32, seed: u64, progress: &dyn Fn(u64, u64)) -> NqrReport {
     let substances = Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES);
     let kinds: Vec<Option<Substance>> = substances.map(Some).chain([None]).collect();
@@ -67,7 +70,7 @@ fn smallest(threat: Substance, packages: u32, seed: u64) -> NqrTrials {
         .unwrap_or_else(|| trials(Some((threat, largest)), packages, seed, u32::MAX))
 }
 
-/// Gives up after more than `misses_max` packages in which the substance was not found.
+/// Checks up to `packages` packages. Stops early once the substance has been missed more than `misses_max` times.
 fn trials(content: Option<(Substance, f64)>, packages: u32, seed: u64, misses_max: u32) -> NqrTrials {
     let (substance, kg) = content.map_or(("nothing", 0.0), |(substance, kg)| (substance.name(), kg));
     let package = Package {
@@ -107,12 +110,12 @@ mod tests {
         let base = trials(Some((Substance::CocaineBase, 0.1)), 10, 1, u32::MAX);
         assert!(base.found >= 9 && base.false_alarms == 0, "{base:?}");
         let salt = trials(Some((Substance::CocaineHydrochloride, 1.0)), 10, 1, 1);
-        assert_eq!((salt.packages, salt.found), (2, 0), "it gives up early");
+        assert_eq!((salt.packages, salt.found), (2, 0), "the trials should stop early");
     }
 
     #[test]
     fn a_tone_that_leaks_into_the_whole_window_of_a_line_is_reported_and_raises_no_alarm() {
-        // Empty packages in which a strong transmitter keeps step with the pulses.
+        // These labels generate empty packages with a strong radio transmitter that is synchronous with the pulses.
         for label in ["180", "395", "574", "824"] {
             let readings = Package::default().readings(5, label);
             let check = Check::of(&readings, LineTable::built_in(), &Manifest::default());
@@ -126,7 +129,8 @@ mod tests {
     fn large_masses_raise_no_alarm_for_their_neighbours() {
         for substance in Substance::THREATS.into_iter().chain(Substance::LOOK_ALIKES) {
             let tried = trials(Some((substance, 40.0)), 4, 1, u32::MAX);
-            // In cold goods one of its lines reaches the window of TNT, and in doubt the threat is named.
+            // In cold goods, a diglycine hydrochloride line shifts into the TNT window, and an ambiguous line is
+            // reported as the threat.
             let allowed = u32::from(substance == Substance::DiglycineHydrochloride);
             assert!(tried.found >= 2 && tried.false_alarms <= allowed, "{tried:?}");
         }

@@ -1,26 +1,26 @@
-//! What customs reach in practice, as published, and what this policy does at the same needless rate.
+//! Compares a policy with published customs detection rates, at the same false positive rate.
 
 use serde::Serialize;
 
 use super::measure::Judged;
 use super::ranking::{missed_at, steps};
 
-/// A published figure beside the policy's, at the same needless rate.
+/// A published miss rate and the policy's miss rate at the same false positive rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Practice {
-    /// Whose practice, when and by which source.
+    /// The agency, period and source of the published rates.
     pub what: &'static str,
-    /// Share of innocent containers that are held.
+    /// The fraction of compliant containers that are held.
     pub needless: f64,
-    /// Share of threats that are missed, as published.
+    /// The published miss rate.
     pub missed: f64,
-    /// Share of threats that this policy's highest score would miss if it held as many.
+    /// The policy's miss rate when its highest score is thresholded for the same false positive rate.
     pub missed_here: f64,
 }
 
-/// From summer 2011 to spring 2012 the targeting rules of US customs gave a high risk to 6.3 % of the shipments that were
-/// later found to carry a threat, and to 3.6 % of the others: U.S. Government Accountability Office, GAO-13-9 (2012), as
-/// reported by FierceGovernmentIT on 28 November 2012.
+/// From summer 2011 to spring 2012, US customs targeting rules rated as high risk 6.3 % of the shipments later found to
+/// carry a threat, and 3.6 % of the others. Source: U.S. Government Accountability Office, GAO-13-9 (2012), as reported
+/// by FierceGovernmentIT on 28 November 2012.
 const FIGURES: [(&str, f64, f64); 1] = [("US customs, targeting rules, 2011-12 (GAO-13-9)", 0.036, 0.937)];
 
 pub(super) fn figures(judged: &[Judged]) -> Vec<Practice> {

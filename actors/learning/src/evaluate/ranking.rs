@@ -1,12 +1,13 @@
-//! How well a score ranks and how honest its probability is, on weighted samples.
+//! Ranking and calibration metrics for weighted samples.
 
 use super::measure::Judged;
 use crate::estimate::{Estimate, Z};
 
-/// Groups for the calibration error, each with the same number of containers.
+/// Number of equal-sized bins for the expected calibration error.
 const GROUPS: usize = 20;
 
-/// Containers by score, the highest first, grouped where scores are equal: score, weight of threats, weight of innocents.
+/// Groups `(score, is_threat, weight)` rows by score, highest first. Returns `(score, threat weight, compliant weight)`
+/// for each group.
 pub(super) fn steps(scores: impl Iterator<Item = (f64, bool, f64)>) -> Vec<(f64, f64, f64)> {
     let mut all: Vec<(f64, bool, f64)> = scores.collect();
     all.sort_by(|a, b| b.0.total_cmp(&a.0));
@@ -18,8 +19,8 @@ pub(super) fn steps(scores: impl Iterator<Item = (f64, bool, f64)>) -> Vec<(f64,
         .collect()
 }
 
-/// Area under the curve of detection over false positives, ties counted half. Interval after Hanley and McNeil (1982), with
-/// as many threats and innocent containers as the weighted ones are worth.
+/// Returns the area under the ROC curve, counting ties as half. The interval follows Hanley and McNeil (1982), using
+/// each class's effective sample size.
 pub(super) fn auc(judged: &[Judged]) -> Estimate {
     let steps = steps(
         judged
@@ -63,8 +64,8 @@ pub(super) fn auc(judged: &[Judged]) -> Estimate {
     }
 }
 
-/// Expected calibration error: mean distance of claimed probability and frequency of threats, over groups of containers
-/// with similar probability, weighted by how many containers of the world they stand for.
+/// Returns the expected calibration error: the mean absolute difference between predicted and observed threat rates,
+/// over bins of similar probability. Bins are weighted by their total sample weight.
 pub(super) fn ece(judged: &[Judged]) -> f64 {
     let mut order: Vec<&Judged> = judged.iter().collect();
     order.sort_by_key(|one| (one.ppm, one.score));
@@ -87,7 +88,7 @@ pub(super) fn ece(judged: &[Judged]) -> f64 {
     if all > 0.0 { apart / all } else { 0.0 }
 }
 
-/// Share of threats missed if so many innocent containers were held, by score alone.
+/// Returns the miss rate at `false_positive_rate`, holding by score alone.
 pub(super) fn missed_at(steps: &[(f64, f64, f64)], needless: f64) -> f64 {
     let innocent: f64 = steps.iter().map(|step| step.2).sum();
     let threats: f64 = steps.iter().map(|step| step.1).sum();
@@ -95,7 +96,7 @@ pub(super) fn missed_at(steps: &[(f64, f64, f64)], needless: f64) -> f64 {
     let mut caught = 0.0;
     for (_, threat, harmless) in steps {
         if *harmless > left {
-            // Of containers with the same score, as many as still fit.
+            // Interpolate within a group of tied scores.
             caught += threat * left / harmless;
             break;
         }
@@ -116,7 +117,7 @@ mod tests {
         assert_eq!(missed_at(&all, 0.0), 0.0);
         let turned = steps(scores.map(|(score, threat, weight)| (-score, threat, weight)));
         assert_eq!(missed_at(&turned, 0.9), 1.0);
-        // All alike: half of the innocent ones held catches half of the threats.
+        // With all scores tied, holding half of the compliant containers catches half of the threats.
         let alike = steps((0..10).map(|i| (0.0, i % 2 == 0, 1.0)));
         assert!((missed_at(&alike, 0.5) - 0.5).abs() < 1e-12);
     }

@@ -1,4 +1,5 @@
-//! What each sensor adds to the detection of narcotics: the same simulated containers, judged without it.
+//! Sensor ablation: measures each sensor's contribution to narcotics detection by scoring the same simulated containers
+//! without it.
 
 use portcullis_detectors::LearnedModels;
 use portcullis_detectors::nqr::{Check, LineTable};
@@ -13,7 +14,7 @@ use crate::lanes::{self, Drawing};
 use crate::parallel;
 use crate::policy::{Labelled, judge};
 
-/// The share of innocent containers at which narcotics scores are compared.
+/// The false positive rate at which narcotics scores are compared.
 const FALSE_POSITIVES: f64 = 0.05;
 
 const LEFT_OUT: [(&str, &[Modality]); 11] = [
@@ -33,37 +34,38 @@ const LEFT_OUT: [(&str, &[Modality]); 11] = [
     ("both quantum sensors", &[Modality::Magnetometer, Modality::Nqr]),
 ];
 
-/// What each sensor adds.
+/// Results of the sensor ablation.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SensorsReport {
     /// The policy's name.
     pub policy: String,
     /// The seeds.
     pub seeds: Vec<u64>,
-    /// Containers of all seeds.
+    /// Total number of containers across all seeds.
     pub containers: usize,
-    /// Those with narcotics.
+    /// Number of containers with narcotics.
     pub with_narcotics: usize,
-    /// With all sensors first, and then without each.
+    /// Results with all sensors, followed by one row per ablation.
     pub without: Vec<WithoutSensor>,
-    /// Held containers with narcotics in which the NQR check of an unloaded package raises an alarm.
+    /// Among held containers with narcotics, the fraction for which an NQR check of an unloaded package raises an
+    /// alarm.
     pub nqr_check_confirms: Estimate,
-    /// Held innocent containers in which it does.
+    /// Among held compliant containers, the fraction for which the NQR check raises an alarm.
     pub nqr_check_false_alarms: Estimate,
 }
 
-/// What the policy does without some sensors. It is not retrained, and no longer requires them.
+/// The policy's performance without some sensors. Their requirements are dropped, but the policy is not retrained.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct WithoutSensor {
-    /// Which, in words.
+    /// A description of the omitted sensors.
     pub left_out: &'static str,
-    /// Containers with narcotics that are held, for any reason.
+    /// The fraction of containers with narcotics that are held, for any reason.
     pub narcotics_held: Estimate,
-    /// The same for each seed.
+    /// `narcotics_held` for each seed.
     pub by_seed: Vec<f64>,
-    /// Innocent containers that are held.
+    /// The fraction of compliant containers that are held.
     pub innocent_held: Estimate,
-    /// Containers with narcotics whose narcotics score is above that of 95 % of the innocent ones.
+    /// The fraction of containers with narcotics whose narcotics score exceeds that of 95 % of compliant containers.
     pub found_at_5_percent: Estimate,
 }
 
@@ -73,10 +75,11 @@ struct Drawn {
     package: Package,
 }
 
-/// Scans so many containers for each seed. They hide narcotics or nothing. `progress` is told how many are done, of how many.
+/// Runs the ablation on `containers` containers per seed, each either compliant or carrying narcotics. `progress`
+/// receives the number of completed containers and the total.
 ///
 /// # Errors
-/// None but those of the names of the port, which are valid.
+/// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn sensors(
     policy: &Policy,
     models: &LearnedModels,
@@ -159,7 +162,7 @@ fn without(policy: &Policy, drawn: &[Drawn], seeds: &[u64], left_out: (&'static 
     }
 }
 
-/// The lowest of these weighted scores that at most [`FALSE_POSITIVES`] of them exceed.
+/// Returns the lowest score that is exceeded by at most [`FALSE_POSITIVE_RATE`] of the total weight.
 fn threshold(mut scores: Vec<(i32, f64)>) -> i32 {
     scores.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
     let mut allowed = FALSE_POSITIVES * scores.iter().map(|(_, weight)| weight).sum::<f64>();

@@ -1,4 +1,4 @@
-//! Declarations of the simulated port with what was found behind them: what risk models for its lanes are learned from.
+//! Generates labelled declarations from the simulated port, for training the risk models of simulated lanes.
 
 use portcullis_detectors::manifest::declared_item;
 use portcullis_domain::evidence::ThreatFamily;
@@ -8,13 +8,14 @@ use portcullis_simulator::{PortOptions, PortPlan, Visit};
 use super::TERMINAL;
 use crate::risk::Record;
 
-/// The goods items of so many containers, with whether the container held a threat of the family, as lanes see them:
-/// with what a manifest in the decision log says. Threats are as common as they are there: papers cost no scanning, so many
-/// containers take the place of over-sampling. All prices are in
-/// [`SIMULATED_CURRENCY`](portcullis_detectors::risk::SIMULATED_CURRENCY).
+/// Returns the goods items of `containers` simulated containers, each labelled with whether its container carried a
+/// threat of `family`. Items have only the fields available to a lane: those of a manifest in the decision log.
+///
+/// Threats occur at their natural rate. Declarations need no scanning, so a large sample replaces oversampling. All
+/// prices are in [`SIMULATED_CURRENCY`](portcullis_detectors::risk::SIMULATED_CURRENCY).
 ///
 /// # Errors
-/// None but those of the names of the port, which are valid.
+/// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn declarations(family: ThreatFamily, containers: u32, seed: u64) -> Result<Vec<Record>, InvalidId> {
     let plan = PortPlan::new(seed, containers, PortOptions::for_terminal(TERMINAL)?);
     Ok(plan.visits().iter().flat_map(|visit| records(visit, family)).collect())
@@ -25,7 +26,7 @@ fn records(visit: &Visit, family: ThreatFamily) -> impl Iterator<Item = Record> 
     let fraud = visit.truth.families.contains(&family);
     manifest.goods.iter().map(move |item| Record {
         id: format!("{}/{}", visit.equipment, item.sequence),
-        // A simulated port has no seasons.
+        // The simulation has no seasonality, so the date is a placeholder.
         date: "simulation".to_owned(),
         item: declared_item(manifest, item),
         fraud,
@@ -38,7 +39,7 @@ mod tests {
     use super::*;
     use crate::risk::{TrainOptions, train};
 
-    /// Where the simulator has narcotics come from more often.
+    /// Origins with an elevated narcotics rate in the simulator.
     const LURES: [&str; 5] = ["EC", "CO", "CR", "PA", "BR"];
 
     #[test]
@@ -46,9 +47,9 @@ mod tests {
         let drawn = declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap();
         assert_eq!(drawn, declarations(ThreatFamily::Undeclared, 2_000, 3).unwrap());
         let share = drawn.iter().filter(|record| record.fraud).count() as f64 / drawn.len() as f64;
-        // 30 of a thousand and those that were swapped, give or take three deviations.
+        // Expect 30 per thousand plus swapped containers, within three standard deviations.
         assert!((0.02..0.045).contains(&share), "{share}");
-        // Lanes weigh with these very fields.
+        // Records must contain exactly the fields that lanes use for scoring.
         let first = &drawn[0].item;
         assert!(
             first.hs6.len() == 6 && first.origin.len() == 2 && first.importer.is_empty(),
@@ -72,13 +73,13 @@ mod tests {
                 .collect();
             scores.iter().map(|score| i64::from(*score)).sum::<i64>() / scores.len() as i64
         };
-        // Hidden there 4,000 / 700 times as often, 7.7 dB of odds.
+        // Narcotics are 4,000 / 700 times as frequent in high-risk origins, or 7.7 dB in odds.
         let apart = mean(true) - mean(false);
         assert!((6_000..9_500).contains(&apart), "{apart}");
         let asked = model.feature_names();
         assert!(
             !asked.iter().any(|name| name.contains("importer")),
-            "never declared here: {asked:?}"
+            "simulated declarations have no importer: {asked:?}"
         );
     }
 }

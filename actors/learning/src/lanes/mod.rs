@@ -1,9 +1,9 @@
-//! Lanes of a simulated port as a place to learn and to judge: raw readings of every detector, the interpreters that lanes
-//! use, and the truth about each container.
+//! Generates labelled training and evaluation data from simulated lanes, by running each detector's raw readings
+//! through the production interpreters.
 //!
-//! A world says how far apart sensors see innocent and threatening containers; here that follows from the simulator's
-//! models of goods, concealment and detectors, so errors of interpreters and of their dependence count as they are. What
-//! the simulator leaves out is left out here too.
+//! In the `world` module, each sensor's ability to separate threats from compliant containers is a parameter. Here it
+//! emerges from the simulator's models of goods, concealment and detectors, so the results include the interpreters'
+//! errors and their correlations. They omit any effect that the simulator does not model.
 
 mod declarations;
 mod pass;
@@ -25,26 +25,27 @@ pub use crate::hiding::Hiding;
 pub use declarations::declarations;
 pub use scenario::Scenario;
 
-/// The terminal of the port.
+/// The simulated port's only terminal.
 const TERMINAL: &str = "T1";
-/// How many of a thousand containers hide a threat of each family, so that some hundred containers show all of them.
+/// Threats per thousand containers for each family. High enough that a few hundred containers cover every family.
 const OVER_SAMPLED: [u32; 6] = [70, 40, 40, 60, 60, 70];
-/// The same where only narcotics are hidden. Some origins have four times as many, and must keep innocent containers.
+/// The oversampled rate for narcotics-only runs. Some origins have four times this rate and must still yield compliant
+/// containers.
 const NARCOTICS_PERMILLE: u32 = 180;
 
-/// Which containers are drawn from the simulated port.
+/// Parameters for sampling containers from the simulated port.
 #[derive(Debug, Clone, Copy)]
 pub struct Drawing {
-    /// How many.
+    /// Number of containers.
     pub containers: u32,
-    /// Another seed draws others.
+    /// The random seed.
     pub seed: u64,
-    /// How unevenly their goods are packed, in percent of what is usual.
+    /// How unevenly the goods are packed, as a percentage of the default.
     pub clutter_percent: u32,
 }
 
 impl Drawing {
-    /// So many of them, with usual goods.
+    /// Creates a specification with the default clutter.
     pub fn new(containers: u32, seed: u64) -> Self {
         Self {
             containers,
@@ -53,23 +54,24 @@ impl Drawing {
         }
     }
 
-    /// These containers with their cargo drawn in this way in X-ray images.
+    /// Returns a scenario that renders X-ray images with the given cargo model.
     pub fn with_cargo(self, cargo: Cargo) -> Scenario {
         Scenario::from(self).with_cargo(cargo)
     }
 
-    /// These containers, each scanned under this condition.
+    /// Returns a scenario that scans every container under `condition`.
     pub fn with_condition(self, condition: Condition) -> Scenario {
         Scenario::from(self).with_condition(condition)
     }
 }
 
-/// Containers of the simulated port whose content is known, threats over-sampled and weighted back to how common they are
-/// there ([`PortOptions::new`]); each takes a twentieth of a second and more of the processor. `models` weigh manifests and images.
-/// `progress` is told how many are done, of how many.
+/// Simulates labelled containers. Threats are oversampled and reweighted to their natural rates ([`PortOptions::new`]).
+/// Each container takes at least 50 ms of CPU time.
+///
+/// `models` score the manifests and images. `progress` receives the number of completed containers and the total.
 ///
 /// # Errors
-/// None but those of the names of the port, which are valid.
+/// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn containers(
     outfit: Outfit,
     scenario: impl Into<Scenario>,
@@ -82,7 +84,8 @@ pub fn containers(
     each(scenario, &label, progress)
 }
 
-/// Containers on lanes with every detector that hide narcotics or nothing, each with the package that an examiner would unload.
+/// Simulates containers with narcotics or no threat on a lane with every detector. Returns each with the package that
+/// an examiner would unload.
 pub(crate) fn narcotics(
     drawing: Drawing,
     models: &LearnedModels,
@@ -125,10 +128,10 @@ fn labelled(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &Lear
     }
 }
 
-/// X-ray images of the simulated port in figures, with what was hidden; containers are drawn as by [`containers`].
+/// Returns labelled X-ray image features for containers sampled as in [`containers`].
 ///
 /// # Errors
-/// None but those of the names of the port, which are valid.
+/// Fails only if the simulated port's built-in names are invalid, which does not happen.
 pub fn images(scenario: impl Into<Scenario>, progress: &dyn Fn(u64, u64)) -> Result<Vec<Image>, InvalidId> {
     let scenario = scenario.into();
     let source = scenario.source(Outfit::Full);
@@ -143,7 +146,8 @@ pub fn images(scenario: impl Into<Scenario>, progress: &dyn Fn(u64, u64)) -> Res
     Ok(each(scenario, &seen, progress)?.into_iter().flatten().collect())
 }
 
-/// Draws so many containers and has all processors make something of each, in order.
+/// Samples the scenario's visits and applies `transform` to each visit and its sample weight, in parallel. Preserves
+/// order.
 fn each<T: Send>(
     scenario: Scenario,
     make: &(dyn Fn(&Visit, f64) -> T + Sync),
@@ -185,7 +189,7 @@ mod tests {
                 evidence.check().unwrap();
             }
         }
-        // The same again, whatever thread made it.
+        // Results must not depend on thread scheduling.
         let again = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();
         for (one, other) in drawn.iter().zip(&again) {
             assert_eq!(one.evidence, other.evidence);
@@ -202,7 +206,7 @@ mod tests {
             of.map(|one| one.weight).sum()
         };
         let share = weight(true) / (weight(true) + weight(false));
-        // The natural port has some 6 % of them, and drew a third here.
+        // The natural threat rate is about 6 %; the unweighted rate in this sample is a third.
         assert!((0.045..0.08).contains(&share), "{share}");
     }
 }

@@ -1,4 +1,4 @@
-//! One pass of a container before every detector of a lane.
+//! Simulates one container's pass through a lane and interprets each detector's readings.
 
 use portcullis_detectors::radiography::{ImageWeighing, Look, RadiographyInterpreter, View};
 use portcullis_detectors::{Declared, LearnedModels};
@@ -10,13 +10,13 @@ use portcullis_simulator::{Outfit, ReadingSource, Visit};
 use crate::screening::manifest_evidence;
 use portcullis_scans::sensor_evidence;
 
-/// When the pass is over, on the port's clock: without a queue, after the way to the lane.
+/// Returns the end time of the pass on the port's clock, including travel to the lane but no queueing.
 pub(super) fn ends_at(visit: &Visit) -> Timestamp {
     let ready = visit.announcement.ready_at.unwrap_or(Timestamp::ZERO);
     ready.plus_millis(visit.travel_ms() + visit.truck.pass_ms())
 }
 
-/// What the manifest and every device of the lane say.
+/// Returns the evidence from the manifest and from every device on the lane.
 pub(super) fn evidence(source: &ReadingSource, outfit: Outfit, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
     let declared = Declared {
         manifest: &visit.announcement.manifest,
@@ -28,7 +28,7 @@ pub(super) fn evidence(source: &ReadingSource, outfit: Outfit, visit: &Visit, mo
     papers.into_iter().chain(devices).collect()
 }
 
-/// What a second look shows: the X-ray image from above.
+/// Returns the evidence from a rescan, which is a top-view X-ray image.
 pub(super) fn again(source: &ReadingSource, visit: &Visit, models: &LearnedModels) -> Vec<Evidence> {
     let declared = Declared {
         manifest: &visit.announcement.manifest,
@@ -54,7 +54,8 @@ fn device(
     )
 }
 
-/// The whole X-ray image of a container in figures, from the side or from above; none if it did not show all of the load.
+/// Extracts the features of a container's X-ray image from `view`. Returns `None` if the image does not show the whole
+/// load.
 pub(super) fn look(source: &ReadingSource, visit: &Visit, view: View) -> Option<Look> {
     let mut interpreter = RadiographyInterpreter::seen_from(view);
     let modality = match view {

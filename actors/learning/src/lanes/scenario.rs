@@ -1,4 +1,4 @@
-//! Which containers are drawn, and how their X-ray images are taken.
+//! Specifies which containers are sampled and how their X-ray images are simulated.
 
 use std::borrow::Cow;
 
@@ -6,7 +6,7 @@ use portcullis_simulator::{Cargo, Condition, Outfit, ReadingSource, Visit};
 
 use super::Drawing;
 
-/// A [`Drawing`] with the way its containers are scanned. A drawing alone stands for realistic cargo under mixed conditions.
+/// A [`SampleSpec`] with scanning options. Defaults to realistic cargo under mixed conditions.
 #[derive(Debug, Clone, Copy)]
 pub struct Scenario {
     drawing: Drawing,
@@ -25,14 +25,14 @@ impl From<Drawing> for Scenario {
 }
 
 impl Scenario {
-    /// The same with cargo drawn in this way in X-ray images.
+    /// Sets the cargo model used to render X-ray images.
     #[must_use]
     pub fn with_cargo(self, cargo: Cargo) -> Self {
         Self { cargo, ..self }
     }
 
-    /// The same with every container scanned under this condition. Under [`Condition::Reefer`] every container is also
-    /// declared as a reefer.
+    /// Scans every container under `condition`. With [`Condition::Reefer`], every container is also declared as a
+    /// reefer.
     #[must_use]
     pub fn with_condition(self, condition: Condition) -> Self {
         Self {
@@ -41,19 +41,19 @@ impl Scenario {
         }
     }
 
-    /// Which containers are drawn.
+    /// Returns the sampling parameters.
     pub fn drawing(self) -> Drawing {
         self.drawing
     }
 
-    /// The devices that read them.
+    /// Returns the simulated devices that produce this scenario's readings.
     pub fn source(self, outfit: Outfit) -> ReadingSource {
         let source = ReadingSource::new(self.drawing.seed, outfit).with_cargo(self.cargo);
         self.condition
             .map_or(source, |condition| source.with_condition(condition))
     }
 
-    /// The visit with a size and type code that fits what its image shows.
+    /// Returns the visit with its declared size and type code adjusted to match its image.
     pub(super) fn declared(self, visit: &Visit) -> Cow<'_, Visit> {
         let mut visit = Cow::Borrowed(visit);
         if (self.cargo, self.condition) == (Cargo::Realistic, Some(Condition::Reefer)) {

@@ -1,8 +1,10 @@
-//! Second looks: from which odds on they are worth their minutes, and what they make room for.
+//! Tunes a policy's rescan rule: which containers are rescanned, and how far their hold thresholds are lowered.
 //!
-//! Whatever would be reviewed is looked at again first, and then those with the highest odds of any threat, until the share that was
-//! asked for is used up: all second looks take the same time, so the highest odds are the most that a minute can find. What they
-//! clear leaves room in the budget of needless holds. It is used where it catches most, among those that were looked at twice.
+//! Containers that would go to review are rescanned first, followed by those with the highest odds of any threat, until
+//! the requested rescan rate is reached. All rescans take equally long, so this order maximises finds per minute.
+//!
+//! Containers cleared by a rescan free up part of the false positive budget. That part is spent on the rescanned
+//! containers, where it detects the most threats.
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{ODDS_LIMIT, Policy};
@@ -13,13 +15,13 @@ use super::learning::needless;
 use super::scoring::look;
 use crate::estimate::Share;
 
-/// A container does not wait longer for its second look, seconds (working value).
+/// Maximum wait for a rescan, in seconds (provisional value).
 const WAIT_S: u32 = 1_800;
-/// Halvings of the odds in search of the share: to a thousandth of a deciban.
+/// Enough steps for a precision of one milli-deciban.
 const HALVINGS: u32 = 21;
 
-/// Has a policy look again at up to this share of all containers, with no more needless holds than `budget`. Nothing changes unless the
-/// samples say what a second look shows.
+/// Configures `policy` to rescan up to `share` of all containers, with a false positive rate of at most `budget`. Does
+/// nothing if the samples have no rescan evidence.
 pub(crate) fn set(policy: &mut Policy, samples: &[&Labelled], share: f64, budget: f64) {
     let shown = samples.iter().flat_map(|sample| &sample.again);
     let seen_above = shown.into_iter().any(|one| one.modality == Modality::RadiographyAbove);
@@ -40,7 +42,7 @@ pub(crate) fn set(policy: &mut Policy, samples: &[&Labelled], share: f64, budget
         policy.look_again = again(from, 0);
         looked_again(policy, samples) <= share
     });
-    // The greatest that the budget allows is just below the least that it does not.
+    // Find the smallest threshold reduction that exceeds the budget, then step back by one.
     let beyond = least(0, limit, |lowers| {
         policy.look_again = again(from, lowers);
         needless(policy, samples) > budget
@@ -48,7 +50,7 @@ pub(crate) fn set(policy: &mut Policy, samples: &[&Labelled], share: f64, budget
     policy.look_again = again(from, (beyond - 1).max(0));
 }
 
-/// Share of all containers that a policy looks at again.
+/// Returns the weighted fraction of containers that the policy rescans.
 pub(crate) fn looked_again(policy: &Policy, samples: &[&Labelled]) -> f64 {
     let mut share = Share::default();
     for sample in samples {
@@ -57,7 +59,8 @@ pub(crate) fn looked_again(policy: &Policy, samples: &[&Labelled]) -> f64 {
     share.value()
 }
 
-/// The least value between two for which something holds that goes on holding beyond it; the upper one if it never does.
+/// Returns the smallest value between `low` and `high` that satisfies a monotonic predicate, or `high` if there is
+/// none.
 fn least(low: i32, high: i32, mut holds: impl FnMut(i32) -> bool) -> i32 {
     let (mut low, mut high) = (low, high);
     for _ in 0..HALVINGS {

@@ -1,10 +1,10 @@
-//! What a score is worth as probability: isotonic regression (pool adjacent violators) of threats on the highest score.
+//! Maps a container's highest score to a threat probability by isotonic regression (pool adjacent violators).
 
 use portcullis_domain::policy::{CalibrationPoint, Tier};
 
 use super::scoring::{Scored, highest};
 
-/// Groups of equal size that the samples are cut into before pooling, so that each point rests on many.
+/// Samples are split into this many equal-sized bins before pooling, so that each point is based on many samples.
 const GROUPS: usize = 100;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,8 +28,8 @@ impl Block {
     }
 }
 
-/// The table, from containers that scores alone decide on: those held for other reasons were not seen well enough for
-/// their scores to mean the same.
+/// Builds the calibration table from containers whose verdict depends only on scores. Containers held for other reasons
+/// have incomplete evidence, so their scores are not comparable.
 pub(super) fn table(scored: &[Scored]) -> Vec<CalibrationPoint> {
     let mut seen: Vec<(i32, &Scored)> = scored
         .iter()

@@ -1,43 +1,45 @@
-//! How much of each modality's weight counts: a logistic regression on the weights.
+//! Fits each modality's fusion coefficient by logistic regression on the weights of evidence.
 //!
-//! When scores are normal with a common covariance, the best coefficients are (R^-1 d)_i / d_i, and the regression finds
-//! them; when they are not, it still finds the sum that separates best. One coefficient serves all families, because the
-//! domain has one for each modality: what sensors share are their errors, and those do not depend on what is inside.
-//! Slopes do not change when threats are over-sampled, only intercepts do, which are thrown away (Prentice and Pyke 1979).
+//! For normal scores with a common covariance, the regression recovers the optimal coefficients (R^-1 d)_i / d_i.
+//! Otherwise it still finds the linear combination that separates the classes best.
+//!
+//! A policy has one coefficient per modality, shared by all families, because the correlation between sensor errors
+//! does not depend on the threat. Oversampling threats affects only the intercepts, which are discarded (Prentice and
+//! Pyke 1979).
 
 use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
 use portcullis_domain::policy::Coefficient;
 
 use super::Labelled;
 
-/// Milli-decibans in one nat: features are in nats, so that a coefficient of 1 is the sensor's own claim.
+/// Features are converted to nats, so that a coefficient of 1 leaves a sensor's weight unchanged.
 const PER_NAT: f64 = 10_000.0 / std::f64::consts::LN_10;
-/// Most rounds of Newton's method; it needs about ten.
+/// Newton's method usually converges in about ten iterations.
 const ROUNDS: usize = 50;
-/// Pull of each coefficient towards 1, in pseudo-observations: decides only where the samples say nothing.
+/// Ridge penalty towards a coefficient of 1, in pseudo-observations. Matters only where the samples are uninformative.
 const RIDGE: f64 = 1.0;
-/// What the domain allows.
+/// The largest coefficient that policy validation accepts.
 const LARGEST: f64 = 2.0;
 
-/// The largest coefficient of a modality. Strong radiation weights are rules, set so that an identified natural source stays below
-/// the thresholds. Scaling them up would hold those sources.
+/// Returns the upper bound of a modality's coefficient. Strong radiation weights come from rules that keep identified
+/// natural sources below the thresholds, so scaling them up would hold those sources.
 fn largest(modality: Modality) -> f64 {
     if modality == Modality::Radiation { 1.0 } else { LARGEST }
 }
 
-/// Everything that is known of a container, what a second look shows included.
+/// Returns all of a container's evidence, including that from a rescan.
 fn seen(sample: &Labelled) -> impl Iterator<Item = &Evidence> {
     sample.evidence.iter().chain(&sample.again)
 }
 
-/// One row: what each modality adds for one family, nats.
+/// A regression row: each modality's weight for one family, in nats.
 struct Row {
     weights: Vec<f64>,
     family: ThreatFamily,
     threat: bool,
 }
 
-/// A coefficient for each modality that any sample has.
+/// Fits a coefficient for each modality that occurs in the samples.
 pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
     let modalities: Vec<Modality> = Modality::ALL
         .into_iter()
@@ -48,8 +50,7 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
         })
         .collect();
     let rows = rows(samples, &modalities);
-    // Coefficients below 0 or above the domain's limit are fixed there one after the other, the worst first, and the others
-    // fitted again.
+    // Repeatedly pin the coefficient that is furthest out of range to its bound, and refit the others.
     let mut fixed: Vec<Option<f64>> = vec![None; modalities.len()];
     let mut fitted = newton(&rows, &fixed);
     while let Some((index, limit)) = worst(&modalities, &fitted, &fixed) {
@@ -68,7 +69,7 @@ pub(super) fn fit(samples: &[&Labelled]) -> Vec<Coefficient> {
         .collect()
 }
 
-/// The free coefficient that lies furthest outside its range, and the limit that it passed.
+/// Returns the index of the free coefficient that is furthest out of range, and the bound that it violates.
 fn worst(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>]) -> Option<(usize, f64)> {
     let all = modalities.iter().zip(fitted).zip(fixed).enumerate();
     all.filter(|(_, (_, fixed))| fixed.is_none())
@@ -81,7 +82,8 @@ fn worst(modalities: &[Modality], fitted: &[f64], fixed: &[Option<f64>]) -> Opti
         .map(|(index, limit, _)| (index, limit))
 }
 
-/// Threats speak for their family; innocent containers speak against the families in turn.
+/// Builds one row per sample. Threats are positives for their own family. Compliant containers are negatives, assigned
+/// to the families round-robin.
 fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
     let present: Vec<ThreatFamily> = ThreatFamily::ALL
         .into_iter()
@@ -102,7 +104,7 @@ fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
                         .filter(|one| one.modality == *modality)
                         .filter_map(|one| Some(f64::from(one.total()?.weights.of(family)) / PER_NAT))
                         .collect();
-                    // Sources that share a modality are averaged, as the domain does.
+                    // Average sources of the same modality, as fusion does at run time.
                     of_it.iter().sum::<f64>() / of_it.len().max(1) as f64
                 })
                 .collect();
@@ -115,7 +117,7 @@ fn rows(samples: &[&Labelled], modalities: &[Modality]) -> Vec<Row> {
         .collect()
 }
 
-/// Maximum likelihood with an intercept for each family; gives the coefficients only.
+/// Fits by maximum likelihood with one intercept per family. Returns the coefficients without the intercepts.
 fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
     let inputs = fixed.len();
     let size = inputs + ThreatFamily::ALL.len();
@@ -136,7 +138,7 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
             .collect();
         for row in rows {
             let intercept = inputs + row.family.index();
-            // Few entries are not 0: the sensors, and the family's intercept.
+            // Visit only the non-zero features: the sensor weights and this family's intercept.
             let entries = || row.weights.iter().copied().enumerate().chain([(intercept, 1.0)]);
             let z: f64 = entries().map(|(i, x)| x * beta.get(i).copied().unwrap_or(0.0)).sum();
             let p = 1.0 / (1.0 + libm::exp(-z));
@@ -159,7 +161,7 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
         }
         let step = solve(hessian, gradient);
         let largest = step.iter().fold(0.0_f64, |largest, step| largest.max(step.abs()));
-        // A long step is shortened: far out the curvature vanishes and Newton overshoots.
+        // Limit the step size. Far from the optimum the curvature vanishes and Newton's method overshoots.
         let length = if largest > 1.0 { 1.0 / largest } else { 1.0 };
         for (value, step) in beta.iter_mut().zip(&step) {
             *value -= length * step;
@@ -172,7 +174,7 @@ fn newton(rows: &[Row], fixed: &[Option<f64>]) -> Vec<f64> {
     beta
 }
 
-/// Takes one unknown out of the equations.
+/// Removes one variable from the linear system by forcing its solution to zero.
 fn hold(matrix: &mut [Vec<f64>], right: &mut [f64], index: usize) {
     for (i, line) in matrix.iter_mut().enumerate() {
         for (j, cell) in line.iter_mut().enumerate() {

@@ -1,10 +1,10 @@
-//! What can be guaranteed about misses: conformal risk control.
+//! Bounds the miss rate by conformal risk control.
 
 use serde::Serialize;
 
 use crate::binormal::positives_needed;
 
-/// Threats of one family, and those of them that were released.
+/// Counts and weights of one family's threats, and of those that were missed.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(super) struct Caught {
     positives: u64,
@@ -26,30 +26,30 @@ impl Caught {
     }
 }
 
-/// A bound on the expected miss rate of containers exchangeable with the samples: (missed + 1) / (n + 1)
-/// (arXiv 2208.02814). Samples that stand for different numbers of containers count with their weights, and the one that is still to
-/// come with the greatest (weighted exchangeability: arXiv 1904.06019).
+/// A bound on the expected miss rate for containers that are exchangeable with the samples: (missed + 1) / (n + 1)
+/// (arXiv 2208.02814). For weighted samples, counts become sums of weights, and the unseen test point gets the largest
+/// weight (weighted exchangeability, arXiv 1904.06019).
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Guarantee {
-    /// Positives in samples that served for nothing else.
+    /// Number of threats in the held-out samples.
     pub positives: u64,
-    /// Of those released.
+    /// Number of those threats that were released.
     pub missed: u64,
-    /// The expected miss rate is at most this.
+    /// Upper bound on the expected miss rate.
     pub bound: f64,
-    /// What was asked.
+    /// The target miss rate.
     pub alpha: f64,
-    /// The bound is what was asked or better.
+    /// Whether `bound` meets the target.
     pub holds: bool,
-    /// Positives without which nothing can be guaranteed at `alpha`, if all stand for as many containers.
+    /// Minimum number of equally weighted positives needed to guarantee `alpha`.
     pub positives_needed: u64,
-    /// There is enough weight to guarantee it if none is missed.
+    /// Whether the sample is large enough to meet the target if no threat is missed.
     pub enough: bool,
 }
 
 impl Guarantee {
     pub(super) fn new(caught: &Caught, alpha: f64) -> Self {
-        // Without any positive, whatever comes may be missed.
+        // With no positives, the bound is 1.
         let next = if caught.positives == 0 { 1.0 } else { caught.heaviest };
         let rate = |missed: f64| (missed + next) / (caught.weight + next);
         let bound = rate(caught.weight_missed);
@@ -58,7 +58,7 @@ impl Guarantee {
             missed: caught.missed,
             bound,
             alpha,
-            // Sums of equal weights round in the last digits.
+            // Allow for rounding error in the sums of weights.
             holds: bound <= alpha * (1.0 + 1e-9),
             positives_needed: positives_needed(alpha),
             enough: rate(0.0) <= alpha * (1.0 + 1e-9),

@@ -1,4 +1,4 @@
-//! Learning: the steps in order.
+//! The policy training pipeline.
 
 use std::collections::BTreeSet;
 
@@ -13,27 +13,28 @@ use super::{Claims, Labelled, LearnError, LearnOptions, Learned, again, calibrat
 use crate::estimate::{Share, Tally};
 use crate::noise::Noise;
 
-/// Steps that progress is reported in.
 const STEPS: u64 = 5;
-/// Rounds of setting thresholds and stopping rule; after two, less than a thousandth of the containers is left over.
+/// Rounds of alternately tuning the thresholds and the stopping rule. After two, the unused budget is below 0.1 % of
+/// containers.
 const ROUNDS: usize = 2;
-/// Halvings of the share reviewed in search of the guarantee: to a thousandth of the containers.
+/// Steps in the search for a review rate that meets the guarantee. Gives a precision of 0.1 % of containers.
 const HALVINGS: u32 = 10;
-/// Without so many of each kind in each third, rates are noise.
+/// Minimum class sizes in each of the three splits. With fewer samples, the rates are too noisy.
 const INNOCENT_MIN: usize = 100;
 const THREATS_MIN: usize = 10;
-/// Prior odds of a family that no sample has, milli-decibans: one in a million.
+/// Prior odds of a family that does not occur in the samples, in milli-decibans: one in a million.
 const NEVER_SEEN: f64 = -60_000.0;
 
-/// Learns a policy from containers whose content is known.
+/// Trains a policy from labelled containers.
 ///
-/// The samples must be exchangeable with the containers that the policy will judge: what it claims holds for those, and no
-/// others. Threats may be over-sampled if the weights say so.
+/// The claimed rates are valid only for containers that are exchangeable with the samples. Threats may be oversampled
+/// if the sample weights correct for it.
 pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64, u64)) -> Result<Learned, LearnError> {
     check(samples, options)?;
     let [fitting, setting, claiming] = divide(samples, options.seed)?;
     progress(0, STEPS);
-    // The samples have no evidence of custom sensor kinds: those are set aside, and the claims do not cover them.
+    // The samples have no evidence from custom sensor kinds. Remove those kinds during training and restore them
+    // afterwards; the claimed rates do not cover them.
     let mut policy = options.base.clone().with_custom_of(&Policy::first());
     policy.name.clone_from(&options.name);
     policy.algorithm = ALGORITHM;
@@ -51,13 +52,13 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
     if setting.iter().any(|sample| !sample.again.is_empty()) {
         let budget = options.needless_review + options.needless_exam;
         again::set(&mut policy, &setting, options.second_looks, budget);
-        // What may be let go early has changed, and with it what is left of the budget.
+        // Rescans change which passes can stop early, which in turn changes the remaining budget. Retune both.
         set_stopping(&mut policy, &setting, options);
         again::set(&mut policy, &setting, options.second_looks, budget);
     }
     progress(4, STEPS);
     let (choosing, claiming) = if options.guarantee_first {
-        // What thresholds are chosen by cannot serve for claims too.
+        // Samples used to choose thresholds cannot also be used to estimate the claimed rates.
         claiming.split_at(claiming.len() / 2)
     } else {
         (&claiming[..], &claiming[..])
@@ -76,8 +77,8 @@ pub fn learn(samples: &[Labelled], options: &LearnOptions, progress: &dyn Fn(u64
     })
 }
 
-/// Sets thresholds for the budgets and then the stopping rule, which releases some innocent containers that the whole pass
-/// would hold: what that leaves of the budget is spent in a second round. Returns the budget for Review of the last round.
+/// Tunes the thresholds to the budgets, then the stopping rule. Early stopping releases some compliant containers that
+/// a full pass would hold, so a second round spends the freed budget. Returns the review budget used in the last round.
 fn set_thresholds_and_stopping(
     policy: &mut Policy,
     scored: &[Scored],
@@ -112,7 +113,7 @@ fn set_stopping(policy: &mut Policy, setting: &[&Labelled], options: &LearnOptio
     );
 }
 
-/// Share of innocent containers that a policy holds.
+/// Returns the weighted fraction of compliant containers that the policy holds.
 pub(super) fn needless(policy: &Policy, samples: &[&Labelled]) -> f64 {
     let mut held = Share::default();
     for sample in samples.iter().filter(|sample| sample.content.is_none()) {
@@ -121,14 +122,16 @@ pub(super) fn needless(policy: &Policy, samples: &[&Labelled]) -> f64 {
     held.value()
 }
 
-/// What stopping early may add to the exams comes out of their budget.
+/// Returns the examination budget minus the allowance for early stopping.
 fn exam_budget(options: &LearnOptions) -> f64 {
     (options.needless_exam - options.examined_by_stopping).max(0.0)
 }
 
-/// What is guaranteed for each family. If the guarantee comes first, thresholds are lowered until it holds for every family
-/// that has enough positives: conformal risk control, with the share reviewed as its one parameter. Stopping margins hang
-/// on the thresholds and stay, so more review catches more.
+/// Returns each family's miss-rate guarantee.
+///
+/// With `guarantee_first`, lowers the thresholds until the guarantee holds for every family with enough positives. This
+/// is conformal risk control with the review rate as its only parameter. Stopping margins are relative to the
+/// thresholds and stay fixed, so detection increases monotonically with the review rate.
 fn guarantee(
     policy: &mut Policy,
     scored: &[Scored],
@@ -162,7 +165,7 @@ fn guarantee(
     tried(high)
 }
 
-/// Puts thresholds into a policy, but for families whose rules are kept.
+/// Sets the thresholds of every family that is not in `kept`.
 pub(super) fn apply(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, thresholds: &Thresholds) {
     for rule in policy.families.iter_mut().filter(|rule| !kept.contains(&rule.family)) {
         let of = |values: &[i32; 6]| values.get(rule.family.index()).copied().unwrap_or(0);
@@ -170,7 +173,7 @@ pub(super) fn apply(policy: &mut Policy, kept: &BTreeSet<ThreatFamily>, threshol
     }
 }
 
-/// What a policy says of itself, and what is guaranteed for each family.
+/// Measures the policy's error rates and each family's guarantee on `samples`.
 pub(super) fn claim(policy: &Policy, samples: &[&Labelled], alpha: f64) -> (Claims, Vec<Guarantee>) {
     let mut tally = Tally::default();
     let mut counts: [Caught; 6] = Default::default();
@@ -235,7 +238,7 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
     Ok(())
 }
 
-/// Three parts by lot.
+/// Randomly splits the samples into three parts.
 fn divide(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnError> {
     let mut parts: [Vec<&Labelled>; 3] = Default::default();
     let mut noise = Noise::new(seed, u64::MAX);
@@ -258,7 +261,7 @@ fn divide(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnE
     Ok(parts)
 }
 
-/// Prior odds as the samples have them; the whole rule of the base policy for families that are kept.
+/// Estimates each family's prior odds from the samples. Families in `options.kept` retain the base policy's whole rule.
 fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
     ThreatFamily::ALL
         .into_iter()
@@ -287,15 +290,16 @@ fn priors(samples: &[Labelled], options: &LearnOptions) -> Vec<FamilyRule> {
         .collect()
 }
 
-/// A sensor that is blind to a larger share of containers is one for the few that it can see, such as NQR before steel:
-/// required of all, it would hold most of them for nothing. What it cannot see is left to the others.
+/// A sensor that is shielded for a larger fraction of containers, such as NQR by steel walls, is not made required.
+/// That would hold most containers needlessly, so other sensors cover them instead.
 const BLIND_TO_MOST: f64 = 0.5;
 
-/// A rule that holds a smaller share of innocent containers costs next to nothing.
+/// A finding rule that holds a smaller fraction of compliant containers is always kept.
 const NEXT_TO_NOTHING: f64 = 0.005;
 
-/// What is required: what the base policy requires of sensors that the samples have, what could not see now and then, and
-/// what the miss rate that was asked cannot do without. Returns the base policy's requirements that were left out.
+/// Selects the required sensors. Keeps the base policy's requirements for sensors that occur in the samples, then adds
+/// sensors that are occasionally shielded and sensors needed for the target miss rate. Returns the base requirements
+/// that were dropped.
 fn require(
     policy: &mut Policy,
     samples: &[Labelled],
@@ -313,7 +317,7 @@ fn require(
             require_always(policy, *modality);
         }
     }
-    // Where all sensors together miss more than was asked, no requirement mends it, and each would cost needless holds.
+    // If the target miss rate is unreachable even with all sensors, more requirements would only add false positives.
     if missed_by(policy.clone(), fitting, options) <= options.alpha {
         let missed_without = |modality: Modality| {
             let mut blind = policy.clone();
@@ -332,10 +336,12 @@ fn require(
     left_out.iter().map(|one| one.modality.as_str()).collect()
 }
 
-/// Rules about findings hold containers whatever their scores say, and what they hold for nothing is missing elsewhere in the budget.
-/// Those of the base policy that lead to Review are left out where fewer threats are missed without them; the finding then counts by
-/// the weight of its evidence, like any other. A rule that hardly ever holds anything stays: samples cannot judge it. Returns what was
-/// left out.
+/// Drops the base policy's finding rules that trigger a review, where doing so lowers the miss rate. Returns the
+/// dropped codes.
+///
+/// Finding rules hold containers regardless of score, so their false positives use up the budget. Without its rule, a
+/// finding still counts through its weight of evidence. Rules that rarely trigger are kept, because there are too few
+/// samples to evaluate them.
 fn leave_out_rules(policy: &mut Policy, fitting: &[&Labelled], options: &LearnOptions) -> Vec<&'static str> {
     let mut left_out = Vec::new();
     for rule in policy.findings.clone() {
@@ -375,7 +381,7 @@ fn require_always(policy: &mut Policy, modality: Modality) {
     }
 }
 
-/// Share of containers that a sensor looked at and could not see.
+/// Returns the weighted fraction of a sensor's measurements in which the load was shielded.
 fn blind_share(samples: &[Labelled], modality: Modality) -> f64 {
     let mut blind = Share::default();
     for sample in samples {
@@ -387,7 +393,7 @@ fn blind_share(samples: &[Labelled], modality: Modality) -> f64 {
     blind.value()
 }
 
-/// Share of threats that a policy releases at the end of passes, with thresholds that spend the budgets.
+/// Returns the policy's miss rate without early stopping, after tuning its thresholds to the budgets.
 fn missed_by(mut policy: Policy, fitting: &[&Labelled], options: &LearnOptions) -> f64 {
     let scored = score(&policy, fitting.iter().copied(), &options.kept);
     apply(

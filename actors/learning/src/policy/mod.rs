@@ -1,9 +1,11 @@
-//! Fusion policies learned from labelled outcomes.
+//! Trains fusion policies from labelled outcomes.
 //!
-//! The domain fuses by a sum of weighted evidence, and takes coefficients, thresholds, requirements and stopping rule from
-//! its policy. [`learn`] finds them from containers whose content is known, [`learn_in`] from a [`World`]. Three parts of
-//! the samples serve once each: one for the coefficients, one for thresholds, stopping rule and calibration table, one for
-//! what the policy claims of itself and what it expects while nothing drifts. Every score and verdict comes from the domain's own rules.
+//! Fusion sums weighted evidence, using a policy's coefficients, thresholds, requirements and stopping rule. [`learn`]
+//! fits these to labelled containers, and [`learn_in`] to samples from a [`World`].
+//!
+//! The samples are split into three disjoint parts. The first fits the coefficients. The second tunes the thresholds,
+//! stopping rule and calibration table. The third estimates the claimed rates and the drift baselines. All scores and
+//! verdicts come from the domain crate's production rules.
 
 pub(crate) mod again;
 mod calibration;
@@ -38,55 +40,56 @@ pub use report::{FamilyReport, LearnReport};
 pub(crate) use scoring::{highest, judge, look};
 pub(crate) use watch::{false_alarm_every, observed};
 
-/// A container whose content became known.
+/// A container's evidence and ground-truth label.
 #[derive(Debug, Clone)]
 pub struct Labelled {
-    /// What was declared; requirements depend on it.
+    /// The declared contents, which determine the applicable requirements.
     pub manifest: Manifest,
-    /// What the sensors said.
+    /// Evidence from the first pass.
     pub evidence: Vec<Evidence>,
-    /// What a second look shows; empty where that is not known.
+    /// Evidence from a rescan, or empty if unavailable.
     pub again: Vec<Evidence>,
-    /// What was inside, if anything.
+    /// The threat in the container, if any.
     pub content: Option<ThreatFamily>,
-    /// How it was hidden, where that is known.
+    /// The concealment method, if known.
     pub hiding: Option<Hiding>,
-    /// How many containers of the port it stands for, relative to the others.
+    /// The relative sample weight, proportional to the number of containers that this sample represents.
     pub weight: f64,
-    /// When it was judged, on the port's clock.
+    /// The time of screening, on the port's clock.
     pub at: Timestamp,
 }
 
-/// What is asked of a policy.
+/// Targets and settings for training a policy.
 #[derive(Debug, Clone)]
 pub struct LearnOptions {
     /// Name of the policy.
     pub name: String,
-    /// Share of innocent containers that may be sent to Review.
+    /// Maximum fraction of compliant containers to send to review.
     pub needless_review: f64,
-    /// Share of innocent containers that may be sent to Exam.
+    /// Maximum fraction of compliant containers to send to examination.
     pub needless_exam: f64,
-    /// Miss rate to be guaranteed for each family (conformal risk control); it is reported whether the budgets allow it.
+    /// Target miss rate for each family (conformal risk control). The report shows whether it can be guaranteed within
+    /// the budgets.
     pub alpha: f64,
-    /// Review more than the budget allows where the guarantee needs it. Otherwise the budget comes first.
+    /// Whether the review budget may be exceeded to meet the miss-rate guarantee.
     pub guarantee_first: bool,
-    /// What a missed container of each family costs, relative to the others.
+    /// The relative cost of a miss, for each family.
     pub harm: [f64; 6],
-    /// Share of threats that stopping early may miss beyond those missed at the end of the pass.
+    /// Additional fraction of threats that early stopping may miss, compared with full passes.
     pub missed_by_stopping: f64,
-    /// Share of innocent containers that stopping early may send to Exam beyond those sent there at the end of the pass. It
-    /// comes out of the budget.
+    /// Additional fraction of compliant containers that early stopping may send to examination, compared with full
+    /// passes. Counts against `needless_exam`.
     pub examined_by_stopping: f64,
-    /// Share of all containers that may be looked at again.
+    /// Maximum fraction of containers to rescan.
     pub second_looks: f64,
-    /// Policy from which rules about findings, maximum ages, passes, and requirements on sensors that the samples have,
-    /// are kept.
+    /// The base policy. Supplies finding rules, maximum evidence ages, pass limits, and requirements for sensors that
+    /// occur in the samples.
     pub base: Policy,
-    /// Families that cannot be learned, because samples have too few of them: their rules stay those of the base policy.
+    /// Families with too few samples to train. They retain the base policy's rules.
     pub kept: BTreeSet<ThreatFamily>,
-    /// Containers between two false alarms of all drift charts together, on average and at least.
+    /// Minimum mean number of containers between false alarms, across all drift charts.
     pub false_alarm_every: f64,
-    /// Decides how the samples are divided.
+    /// Random seed for splitting the samples.
     pub seed: u64,
 }
 
@@ -107,70 +110,70 @@ impl Default for LearnOptions {
                 ..Policy::first()
             },
             kept: BTreeSet::new(),
-            // About a day of the busiest port on Earth.
+            // About one day's traffic at the world's busiest port.
             false_alarm_every: 100_000.0,
             seed: 1,
         }
     }
 }
 
-/// What a policy says of itself, from samples that served for nothing else.
+/// A policy's expected error rates, estimated on held-out samples.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Claims {
-    /// Share of threats released.
+    /// The fraction of threats that are released.
     pub missed: Estimate,
-    /// Share of innocent containers reviewed.
+    /// The fraction of compliant containers sent to review.
     pub needless_review: Estimate,
-    /// Share of innocent containers examined.
+    /// The fraction of compliant containers sent to examination.
     pub needless_exam: Estimate,
 }
 
-/// A policy and what is known about it.
+/// A trained policy and its evaluation.
 #[derive(Debug, Clone)]
 pub struct Learned {
-    /// The policy; it passes its own check.
+    /// The validated policy.
     pub policy: Policy,
-    /// What it claims.
+    /// The policy's expected error rates.
     pub claims: Claims,
-    /// The same and more, for people.
+    /// A detailed report for display, including the claimed rates.
     pub report: LearnReport,
 }
 
-/// Why nothing could be learned.
+/// An error in training a policy.
 #[derive(Debug, thiserror::Error)]
 pub enum LearnError {
-    /// Too few of a kind.
+    /// A class has too few samples.
     #[error("too few {what}: found {found}, but at least {needed} are needed in each third of the samples")]
     TooFew {
-        /// Of what.
+        /// A description of the class.
         what: &'static str,
-        /// How many there are in the smallest third.
+        /// The class's smallest count among the three splits.
         found: usize,
-        /// How many are needed.
+        /// The minimum count per split.
         needed: usize,
     },
-    /// An option out of range.
+    /// An option is out of range.
     #[error("option {name}: {why}")]
     Option {
-        /// Which.
+        /// The option's name.
         name: &'static str,
-        /// What is wrong and what would be right.
+        /// A description of the valid range.
         why: String,
     },
     /// A sample is not usable.
     #[error("sample {index}: {why}")]
     Sample {
-        /// Which, from 0.
+        /// The sample's zero-based index.
         index: usize,
-        /// What is wrong.
+        /// The validation error.
         why: String,
     },
-    /// The policy that was made contradicts itself, which the base policy may cause.
+    /// The trained policy failed validation, possibly because of settings from the base policy.
     #[error("the trained policy is invalid: {0}")]
     Policy(#[from] portcullis_domain::policy::InvalidPolicy),
 }
 
-/// Learns a policy in a world before anything changes, from so many drawn containers.
+/// Trains a policy on `containers` samples from `world`, with drift and deliberate shielding disabled.
 pub fn learn_in(
     world: &World,
     containers: u64,
@@ -182,7 +185,7 @@ pub fn learn_in(
     learn(&samples, options, progress)
 }
 
-/// Labelled containers of a world.
+/// Draws a stratified sample of labelled containers from `world`.
 pub(crate) fn labelled(world: &World, containers: u64, seed: u64) -> Vec<Labelled> {
     Stratified::new(world, containers, 24.0, seed)
         .iter()

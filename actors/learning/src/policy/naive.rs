@@ -1,5 +1,4 @@
-//! The naive policy, to compare with: every sensor counts in full, and thresholds are set where a port would set them that
-//! believes its sensors independent.
+//! A naive baseline policy that gives every sensor full weight and sets thresholds as if the sensors were independent.
 
 use portcullis_domain::policy::Policy;
 
@@ -9,8 +8,8 @@ use super::thresholds::spend;
 use super::{Claims, Labelled, LearnOptions, calibration, labelled};
 use crate::world::World;
 
-/// The naive counterpart of a policy in a world, and what it claims. Thresholds, table and claims are from containers of
-/// the same world with independent sensors: the world that a plain sum believes in.
+/// Returns the naive counterpart of `policy` and its claimed rates. The thresholds, calibration table and claims all
+/// come from a copy of `world` with independent sensors, which is what an unweighted sum assumes.
 pub(crate) fn naive(world: &World, policy: &Policy, options: &LearnOptions, containers: u64) -> (Policy, Claims) {
     let believed = world.unchanged().independent();
     let setting = labelled(&believed, containers, options.seed);

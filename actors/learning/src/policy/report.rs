@@ -1,4 +1,4 @@
-//! What a learned policy is made of, for people.
+//! The report on a trained policy.
 
 use std::collections::BTreeMap;
 
@@ -8,43 +8,44 @@ use serde::Serialize;
 use super::Claims;
 use super::guarantee::Guarantee;
 
-/// A learned policy in words and numbers.
+/// A summary of a trained policy's parameters and expected performance.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct LearnReport {
-    /// Its name.
+    /// The policy's name.
     pub name: String,
-    /// SHA-256 of its canonical bytes, hex: what the ledger knows it by.
+    /// The hex SHA-256 of the policy's canonical bytes, which identifies it in the ledger.
     pub digest: String,
-    /// Containers for the coefficients, for thresholds and table, and for claims.
+    /// Sample counts for fitting the coefficients, tuning the thresholds and calibration table, and estimating the
+    /// claimed rates.
     pub samples: [u64; 3],
-    /// Thousandths of each modality's weight that count.
+    /// Each modality's coefficient, in thousandths.
     pub permille: BTreeMap<&'static str, i32>,
-    /// What must have been seen of every container or of some.
+    /// Modalities that are required for some or all containers.
     pub required: Vec<&'static str>,
-    /// Requirements of the base policy on sensors that no sample has, which were left out.
+    /// Base policy requirements that were dropped because the sensor does not occur in the samples.
     pub requirements_left_out: Vec<&'static str>,
-    /// Rules of the base policy about findings that held more containers for nothing than they were worth, which were left out.
+    /// Base policy finding rules that were dropped because their false positives outweighed their benefit.
     pub rules_left_out: Vec<&'static str>,
-    /// What it claims of itself.
+    /// The policy's expected error rates.
     pub claims: Claims,
-    /// Of each family.
+    /// Thresholds and guarantee for each family.
     pub families: BTreeMap<&'static str, FamilyReport>,
-    /// Margin for an early release, milli-decibans; none if passes are not stopped for it.
+    /// Margin for stopping a pass early with a release, in milli-decibans. `None` if disabled.
     pub release_margin: Option<i32>,
-    /// Margin for an early exam, milli-decibans; none if passes are not stopped for it.
+    /// Margin for stopping a pass early with an examination, in milli-decibans. `None` if disabled.
     pub exam_margin: Option<i32>,
 }
 
-/// One family's thresholds and what they are worth.
+/// One family's thresholds and miss-rate guarantee.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct FamilyReport {
-    /// Prior odds, milli-decibans.
+    /// Prior odds, in milli-decibans.
     pub prior: i32,
-    /// Threshold of Review, milli-decibans of posterior odds.
+    /// The review threshold on the posterior odds, in milli-decibans.
     pub review: i32,
-    /// Threshold of Exam, milli-decibans of posterior odds.
+    /// The examination threshold on the posterior odds, in milli-decibans.
     pub exam: i32,
-    /// What can be guaranteed about misses.
+    /// The bound on the miss rate.
     pub guarantee: Guarantee,
 }
 

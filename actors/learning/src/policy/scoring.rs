@@ -1,4 +1,4 @@
-//! Scores and verdicts, always by the domain's own rules.
+//! Scores labelled samples with the domain crate's production fusion rules.
 
 use std::collections::BTreeSet;
 
@@ -9,28 +9,26 @@ use portcullis_domain::rescan::worth_another;
 
 use super::Labelled;
 
-/// What thresholds are set from.
+/// A scored sample, the input to threshold tuning.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Scored {
     pub(super) content: Option<ThreatFamily>,
     pub(super) weight: f64,
-    /// At the end of the whole pass.
+    /// Scores at the end of the full pass.
     pub(super) scores: Weights,
-    /// The tier that requirements, findings and kept rules lead to, whatever the other scores are.
+    /// The lowest possible tier, imposed by requirements, findings and families whose rules are not being tuned.
     pub(super) least: Tier,
 }
 
-/// What came of a labelled container.
+/// The result of screening a labelled container.
 pub(crate) struct Looked<'a> {
-    /// The verdict.
     pub(crate) verdict: Verdict,
-    /// From what.
+    /// The evidence that the verdict is based on.
     pub(crate) evidence: Vec<&'a Evidence>,
-    /// It was looked at twice.
     pub(crate) again: bool,
 }
 
-/// Looks at a labelled container as a lane does, and again if the policy wants that and the sample says what is seen then.
+/// Screens a sample as a lane would, including a rescan if the policy calls for one and the sample has rescan evidence.
 pub(crate) fn look<'a>(policy: &Policy, sample: &'a Labelled) -> Looked<'a> {
     let mut evidence: Vec<&Evidence> = sample.evidence.iter().collect();
     let verdict = FusionRule::AllEvidence.simulate(policy, &case(sample, &evidence));
@@ -60,13 +58,14 @@ fn case<'a>(sample: &'a Labelled, evidence: &'a [&'a Evidence]) -> Case<'a> {
     }
 }
 
-/// The domain's verdict on a labelled container.
+/// Returns the final verdict for a labelled container.
 pub(crate) fn judge(policy: &Policy, sample: &Labelled) -> Verdict {
     look(policy, sample).verdict
 }
 
-/// The same policy with thresholds that no score reaches, but for families whose rules are kept, and no early stop: what is
-/// left are the scores at the end of the pass, and the tiers of everything but those that thresholds are to be set for.
+/// Returns a copy of `policy` with early stopping and rescans disabled, and with unreachable thresholds for every
+/// family not in `kept`. Its verdicts give the full-pass scores and the tier that applies regardless of the thresholds
+/// being tuned.
 pub(super) fn unreachable(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Policy {
     let mut open = policy.clone();
     let limit = i32::try_from(ODDS_LIMIT).unwrap_or(i32::MAX);
@@ -79,7 +78,7 @@ pub(super) fn unreachable(policy: &Policy, kept: &BTreeSet<ThreatFamily>) -> Pol
     open
 }
 
-/// A stopping rule that never holds: no score lies so far from any threshold.
+/// Returns a stopping rule whose margins are too large to ever trigger.
 pub(super) fn never() -> Stopping {
     Stopping {
         least_samples: 1,
@@ -109,8 +108,7 @@ pub(super) fn score<'a>(
         .collect()
 }
 
-/// The score that the calibration table is about: the highest of all families, because a container is held when any
-/// family's score says so.
+/// Returns the highest family score. The calibration table uses this score, because any one family can trigger a hold.
 pub(crate) fn highest(scores: &Weights) -> i32 {
     scores.0.into_iter().max().unwrap_or(0)
 }

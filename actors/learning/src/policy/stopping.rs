@@ -1,4 +1,4 @@
-//! When enough is known to stop a pass: the least margins that change almost nothing.
+//! Tunes the early-stopping rule: finds the smallest margins that leave error rates almost unchanged.
 
 use portcullis_domain::policy::{Policy, Tier};
 
@@ -6,12 +6,14 @@ use super::Labelled;
 use super::scoring::{judge, never};
 use crate::estimate::Share;
 
-/// Margins are sought in steps of half a deciban, up to 50 decibans; beyond, the pass is not stopped.
+/// Margins are searched in steps of half a deciban, up to 50 decibans. If that is not enough, early stopping is
+/// disabled.
 const STEP: i32 = 500;
 const STEPS: i32 = 100;
 
-/// Sets the stopping rule: for release the least margin that misses at most so many more threats (a share of them) than
-/// whole passes do, for exam the least that examines at most so many more innocent containers (a share of them).
+/// Sets the smallest stopping margins within two limits, both relative to full passes. The release margin may miss an
+/// additional fraction `extra_missed` of threats. The examination margin may examine an additional fraction
+/// `extra_examined` of compliant containers.
 pub(super) fn set(policy: &mut Policy, samples: &[&Labelled], more_missed: f64, more_examined: f64) {
     policy.stopping = never();
     let missed = |policy: &Policy| {
@@ -36,7 +38,8 @@ pub(super) fn set(policy: &mut Policy, samples: &[&Labelled], more_missed: f64, 
         tried.stopping.release_margin = margin;
         missed(&tried) <= most_missed
     });
-    // A pass stops for one family only when the others are settled, too.
+    // Set the release margin first: a pass stops for one family's examination only once all other families are decided
+    // too.
     policy.stopping.release_margin = release_margin;
     let exam_margin = least(|margin| {
         let mut tried = policy.clone();
@@ -54,7 +57,7 @@ fn rate(policy: &Policy, samples: &[&Labelled], about: impl Fn(&Labelled) -> boo
     share.value()
 }
 
-/// The least margin that is good enough, by bisection: a wider margin stops fewer passes.
+/// Finds the smallest acceptable margin by bisection, which works because a wider margin stops fewer passes.
 fn least(good: impl Fn(i32) -> bool) -> i32 {
     if !good(STEP * STEPS) {
         return never().release_margin;

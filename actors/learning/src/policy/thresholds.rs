@@ -1,12 +1,14 @@
-//! Thresholds that catch the most for a budget of needless holds.
+//! Chooses the thresholds that maximise detection within a false positive budget.
 //!
-//! A score is the odds that a threat of its family is inside, and a container is held when any family's score reaches its
-//! threshold. So all families share one threshold on the odds, lowered until the budget is spent: whatever the family, the
-//! containers with the highest odds are held first (Neyman and Pearson). A family whose misses cost more has its threshold
-//! lower by as much, and so does one that would be missed more often than found: rare threats must not pay for common ones.
+//! A score is the odds of a threat of one family, and a container is held if any family's score reaches its threshold.
+//! By the Neyman-Pearson lemma, it is best to hold the containers with the highest odds first, regardless of family.
+//! All families therefore share one threshold, which is lowered until the budget is spent.
 //!
-//! Thresholds of their own would learn more from the samples than is in them: with some thousand containers, and a few dozen
-//! threats of a family, they miss three points more on other containers.
+//! A family with costlier misses gets a proportionally lower threshold. The threshold is also lowered for a family that
+//! would be missed more than half of the time, so that common threats do not crowd out rare ones.
+//!
+//! Independent per-family thresholds would overfit. With a few thousand containers and a few dozen threats per family,
+//! their held-out miss rate is three percentage points higher.
 
 use std::collections::BTreeSet;
 
@@ -15,23 +17,26 @@ use portcullis_domain::policy::{ODDS_LIMIT, Tier};
 
 use super::scoring::Scored;
 
-/// No family may be missed more often, as far as lower thresholds help and the samples have enough of it to tell.
+/// Maximum miss rate per family. Enforced only while lowering the threshold helps, and for families with at least
+/// `THREATS_MIN` samples.
 const MISSED_MAX: f64 = 0.5;
 const THREATS_MIN: usize = 20;
-/// A threshold is lowered by so much at a time, and so often at most, milli-decibans.
+/// The amount by which a family's threshold is lowered per iteration, in milli-decibans.
 const STEP: i64 = 1_000;
 const STEPS: usize = 60;
 
-/// Thresholds of each family, milli-decibans.
+/// Per-family thresholds, in milli-decibans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Thresholds {
     pub(super) review: [i32; 6],
     pub(super) exam: [i32; 6],
 }
 
-/// Spends `exam` of the innocent containers on exams, and `review` more on reviews; what requirements and findings hold
-/// counts too. The thresholds of `kept` families stand already and are not set; what they hold is among the tiers of the samples, and
-/// their places in the result mean nothing.
+/// Returns thresholds that send a fraction `exam` of compliant containers to examination, and a further fraction
+/// `review` to review. Holds caused by requirements and findings count against these budgets.
+///
+/// Families in `kept` are not tuned. Their holds are already included in each sample's `min_tier`, and their entries in
+/// the result must be ignored.
 pub(super) fn spend(
     scored: &[Scored],
     review: f64,
@@ -39,7 +44,7 @@ pub(super) fn spend(
     harm: &[f64; 6],
     kept: &BTreeSet<ThreatFamily>,
 ) -> Thresholds {
-    // How much each family's scores are raised by what its misses cost; none for one that is not to be held for its score.
+    // Each family's score offset, derived from its miss cost. `None` excludes the family from score-based holds.
     let mut raised = ThreatFamily::ALL.map(|family| {
         let harm = harm.get(family.index()).copied().unwrap_or(1.0);
         let counts = harm > 0.0 && !kept.contains(&family);
@@ -66,13 +71,14 @@ pub(super) fn spend(
         }
         let lowered = at(&tried, all, Tier::Review);
         let now = missed_most(scored, &lowered, &tried);
-        // Beyond this the one that is missed most only changes.
+        // Stop once the adjustment makes another family's miss rate even worse.
         if now.is_some_and(|(other, now)| other != family && now > missed) {
             break;
         }
         (raised, review, best) = (tried, lowered, now);
     }
-    // What must be reviewed anyway is paid from that budget alone, so its threshold may come out above the other.
+    // Unconditional reviews count only against the review budget, so the review threshold may exceed the examination
+    // threshold. Clamp the latter.
     let exam = at(&raised, exam, Tier::Exam);
     Thresholds {
         review,
@@ -80,7 +86,7 @@ pub(super) fn spend(
     }
 }
 
-/// The family of which most threats are missed with these thresholds, and how many of them.
+/// Returns the index and miss rate of the family with the highest miss rate.
 fn missed_most(scored: &[Scored], review: &[i32; 6], raised: &[Option<i64>; 6]) -> Option<(usize, f64)> {
     let of_family = |family: ThreatFamily| {
         let threats = || scored.iter().filter(|one| one.content == Some(family));
@@ -95,7 +101,7 @@ fn missed_most(scored: &[Scored], review: &[i32; 6], raised: &[Option<i64>; 6]) 
     shares.max_by(|a, b| a.1.total_cmp(&b.1))
 }
 
-/// The lowest threshold on raised scores with which at most this share of innocent containers gets to a tier.
+/// Returns the lowest threshold on offset scores at which at most `share` of compliant containers reach `tier`.
 fn level(scored: &[Scored], raised: &[Option<i64>; 6], share: f64, tier: Tier) -> i64 {
     let highest = |one: &Scored| {
         let scores = one.scores.0.iter().zip(raised);
@@ -120,7 +126,7 @@ fn level(scored: &[Scored], raised: &[Option<i64>; 6], share: f64, tier: Tier) -
         let score = tied.first().map_or(0, |(score, _)| *score);
         left -= tied.iter().map(|(_, weight)| weight).sum::<f64>();
         if left < 0.0 {
-            // Half-way to the last one that is held.
+            // Use the midpoint between this score and the lowest held score.
             return above.map_or(score + 1, |above| score + (above - score + 1) / 2);
         }
         above = Some(score);
@@ -171,12 +177,13 @@ mod tests {
         assert_eq!(held(&scored, thresholds.review), 100);
         harm[ThreatFamily::Narcotics.index()] = 0.0;
         let without = spend(&scored, 0.10, 0.0, &harm, &BTreeSet::new());
-        assert_eq!(without.review[0], ODDS_LIMIT as i32, "never for its score");
+        assert_eq!(without.review[0], ODDS_LIMIT as i32, "a zero miss cost disables the threshold");
     }
 
     #[test]
     fn a_rare_family_does_not_pay_for_a_common_one() {
-        // Narcotics are common and stand out; nuclear material stands out as well, 30 dB lower because it is rare.
+        // Both families separate well from compliant containers, but nuclear scores are 30 dB lower because the threat
+        // is rare.
         let mut scored: Vec<Scored> = (0..2000)
             .map(|i| one(None, 10 * i, 10 * (i * 7 % 2000) - 30_000))
             .collect();

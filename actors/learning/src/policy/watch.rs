@@ -1,10 +1,13 @@
-//! What a policy is to expect of a port in which nothing changes, from samples that served for nothing but its claims.
+//! Fits the baselines of a policy's CUSUM drift charts, on the held-out samples that also estimate its claimed rates.
 //!
-//! Weights: the domain's charts take the sum of a piece of evidence's weights, cut at three widths from the median, and
-//! ask for mean and deviation of what is left, and for a toll: ln E[e^(s x)], x in deviations and s the shift that matters.
-//! With the toll that belongs to the distribution as it is, the false alarms hold whatever its shape. The mean is known to
-//! 1 / sqrt(n) deviations only; two of these errors times the shift are added to the toll, so that an error of the samples is
-//! no drift of the port. Shares are taken at the upper end of their 95 % interval for the same reason.
+//! A weight chart tracks the sum of each evidence item's weights, clipped to three robust standard deviations from the
+//! median. It needs the mean and standard deviation of the clipped sums, and a CUSUM allowance (`toll`) of ln E[e^(s
+//! x)], where x is the standardised sum and s is the shift to detect. The allowance is computed from the empirical
+//! distribution, so the false alarm rate holds whatever its shape.
+//!
+//! The mean has a standard error of 1 / sqrt(n) standard deviations. Two standard errors times the shift are added to
+//! the allowance, so that sampling error is not mistaken for drift. For the same reason, rate charts use the upper
+//! bound of the 95 % confidence interval as their baseline.
 
 use portcullis_domain::drift::{Observed, weight};
 use portcullis_domain::evidence::{Evidence, Modality};
@@ -15,28 +18,30 @@ use super::scoring::{Looked, look};
 use super::{Labelled, LearnOptions};
 use crate::estimate;
 
-/// A shift of the mean that matters, deviations: a quarter turns 5 % beyond a threshold into 8 % (working value).
+/// The mean shift to detect, in standard deviations. A shift of 0.25 raises a 5 % tail to 8 % (provisional value).
 const SHIFT: f64 = 0.25;
-/// A factor of shares that matters (working value).
+/// The relative increase in a rate to detect (provisional value).
 const FACTOR: f64 = 1.5;
-/// The same of the share that looks like hiding: so few do that less would be noticed too late to matter (working value).
+/// The increase to detect in the rate of suspected concealment. The rate is so low that a smaller increase would be
+/// detected too late (provisional value).
 const HIDING_FACTOR: f64 = 2.0;
-/// Sums count up to so many widths from the median: a few threats must not look like drift.
+/// Sums are clipped to this many robust standard deviations from the median, so that a few threats do not look like
+/// drift.
 const CUT: f64 = 3.0;
-/// Standard errors of the mean that the toll allows for.
+/// Number of standard errors of the mean added to the CUSUM allowance.
 const ERRORS: f64 = 2.0;
-/// Fewer pieces of evidence say too little about what is usual.
+/// Minimum effective sample size for a weight chart's baseline.
 const SAMPLES_MIN: f64 = 100.0;
 const MICRO: f64 = 1_000_000.0;
 
-/// What each container's charts would be given.
+/// One container's screening result and sample weight.
 struct ChartInput<'a> {
     weight: f64,
     looked: Looked<'a>,
 }
 
-/// The watch of a policy whose everything else is settled. A modality or share is left out if the samples say too little
-/// about it or if it never varies.
+/// Fits the drift charts of an otherwise final policy. Omits a modality or rate that has too few samples or never
+/// varies.
 pub(super) fn watch(policy: &Policy, samples: &[&Labelled], options: &LearnOptions) -> Watch {
     let seen: Vec<ChartInput<'_>> = samples
         .iter()
@@ -53,8 +58,8 @@ pub(super) fn watch(policy: &Policy, samples: &[&Labelled], options: &LearnOptio
         .into_iter()
         .filter_map(|share| share_of(share, &seen))
         .collect();
-    // A conclusion moves both charts of every device that looked, and one of each share. So the charts of all of them
-    // together raise false alarms this rarely, however many lanes the port has.
+    // Each conclusion updates two charts per device that measured the container, and one chart per rate. Scaling the
+    // limit by this count gives the target false alarm rate across all charts, regardless of the number of lanes.
     let charts = 2 * weights.len() + shares.len();
     Watch {
         shift_permille: (SHIFT * 1000.0) as u32,
@@ -75,7 +80,7 @@ fn weights_of(modality: Modality, seen: &[ChartInput<'_>]) -> Option<WeightRefer
     }
     let all: f64 = sums.iter().map(|(_, weight)| weight).sum();
     let squares: f64 = sums.iter().map(|(_, weight)| weight * weight).sum();
-    // As many unweighted samples would know as much (Kish).
+    // Kish's effective sample size.
     let n = all * all / squares.max(f64::MIN_POSITIVE);
     if n < SAMPLES_MIN {
         return None;
@@ -102,7 +107,7 @@ fn weights_of(modality: Modality, seen: &[ChartInput<'_>]) -> Option<WeightRefer
             .sum::<f64>()
             / all
     };
-    // The ledger has integers, so the tolls are those of the rounded mean and deviation.
+    // The ledger stores integers, so compute the allowances from the rounded mean and standard deviation.
     let mean = mean_of(&|sum| sum).round();
     let deviation = libm::sqrt(mean_of(&|sum| (sum - mean) * (sum - mean))).round();
     if deviation < 1.0 {
@@ -136,7 +141,7 @@ fn share_of(share: Share, seen: &[ChartInput<'_>]) -> Option<ShareReference> {
         return None;
     }
     let p = ppm / MICRO;
-    // Half-way to everything at most.
+    // The drifted rate is capped halfway between the baseline and 100 %.
     let factor = match share {
         Share::Held | Share::Examined | Share::Unseen => FACTOR,
         Share::Hiding => HIDING_FACTOR,
@@ -152,7 +157,7 @@ fn share_of(share: Share, seen: &[ChartInput<'_>]) -> Option<ShareReference> {
     })
 }
 
-/// A judged container, as the charts of a cluster would take it in.
+/// Converts a screened sample to the input of a cluster's drift charts.
 pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verdict: &'a Verdict) -> Observed<'a> {
     Observed {
         inspection: portcullis_domain::id::InspectionNo(0),
@@ -163,7 +168,7 @@ pub(crate) fn observed<'a>(sample: &Labelled, evidence: &'a [&'a Evidence], verd
     }
 }
 
-/// Containers between two false alarms of all charts together that a watch is set for.
+/// Returns the mean number of containers between false alarms, across all charts, that `watch` is configured for.
 pub(crate) fn false_alarm_every(watch: &Watch) -> f64 {
     let charts = 2 * watch.weights.len() + watch.shares.len();
     libm::exp(f64::from(watch.limit) / MICRO) / charts.max(1) as f64

@@ -1,9 +1,10 @@
-//! How well spectra are detected and told apart: reference spectra, thinned to a lane's seconds.
+//! Evaluates radiation detection and nuclide identification by resampling reference spectra to the duration of a lane
+//! pass.
 //!
-//! Each row of the table is a long spectrum with background in it. Its rates give Poisson counts for a pass of some seconds,
-//! against a background that was itself measured for [`Settings::background_seconds`]. The threshold of detection comes
-//! from one set of resampled backgrounds and the false-alarm rate from another. Templates are not fitted to the table, so
-//! all of it is a test.
+//! Each row of the input table is a long measurement that includes background. Poisson counts for a pass of a few
+//! seconds are drawn from its rates and compared with a background sampled for [`Settings::background_seconds`]. The
+//! detection threshold and the false alarm rate come from separate sets of resampled backgrounds. The templates are not
+//! fitted to the table, so every row is test data.
 
 pub mod spectra;
 
@@ -25,20 +26,20 @@ use crate::Estimate;
 use crate::noise::Noise;
 use spectra::{BACKGROUND, ReferenceSpectrum, SpectraError};
 
-/// How to evaluate.
+/// Settings for a radiation evaluation.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Settings {
-    /// Length of a pass, seconds of live time.
+    /// Live time of a pass, in seconds.
     pub seconds: f64,
-    /// Passes for each spectrum.
+    /// Number of passes per spectrum.
     pub trials: u32,
-    /// Fixes every random number.
+    /// The random seed.
     pub seed: u64,
-    /// Share of empty passes that may alarm.
+    /// Target alarm rate on background-only passes.
     pub false_alarm_rate: f64,
-    /// For how long the background was measured, seconds.
+    /// Duration of the background measurement, in seconds.
     pub background_seconds: f64,
-    /// Width of the table's channels, keV; the first begins at 0.
+    /// Channel width of the input spectra, in keV. The first channel starts at 0.
     pub kev_per_channel: f64,
 }
 
@@ -55,88 +56,88 @@ impl Default for Settings {
     }
 }
 
-/// Why nothing was evaluated.
+/// An error that prevents a radiation evaluation.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RadiationError {
-    /// The table.
+    /// The table of spectra is invalid.
     #[error(transparent)]
     Spectra(#[from] SpectraError),
-    /// A setting out of range.
+    /// A setting is out of range.
     #[error("{field} is invalid: {why}")]
     Setting {
-        /// Which.
+        /// The setting's name.
         field: &'static str,
-        /// What is wrong and what to give.
+        /// A description of the valid range.
         why: &'static str,
     },
-    /// A row that the grid refuses.
+    /// A spectrum is unusable, for example because it cannot be rebinned to the energy grid.
     #[error("spectrum {name}: {why}; correct the row or kev_per_channel")]
     Row {
         /// The row's name.
         name: String,
-        /// The finding.
+        /// A description of the problem.
         why: String,
     },
 }
 
-/// What one row of the table came to.
+/// Results for one reference spectrum.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct SpectrumReport {
     /// The row's name.
     pub name: String,
-    /// Its class; absent for nuclides without templates.
+    /// The true nuclide class, or `None` for nuclides without templates.
     pub class: Option<&'static str>,
-    /// Counts a second beyond the background.
+    /// Count rate above background, in counts per second.
     pub excess_cps: f64,
-    /// Alarmed.
+    /// The fraction of passes that raised an alarm.
     pub detected: Estimate,
-    /// Called its class.
+    /// The fraction of passes assigned to the correct class.
     pub right_class: Option<Estimate>,
-    /// Named its nuclide.
+    /// The fraction of passes in which the correct nuclide was identified.
     pub named: Option<Estimate>,
-    /// Weight for nuclear material, milli-decibans, mean.
+    /// Mean weight of evidence for nuclear material, in milli-decibans.
     pub weight_mean: f64,
 }
 
-/// One row of the confusion table.
+/// One row of the confusion matrix.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ConfusionRow {
-    /// Spectra of this class.
+    /// Number of spectra of this class.
     pub spectra: u64,
-    /// Passes drawn of them.
+    /// Number of passes sampled from those spectra.
     pub passes: u64,
-    /// Passes that alarmed.
+    /// The fraction of passes that raised an alarm.
     pub detected: Estimate,
-    /// How often each class was called.
+    /// The fraction of passes assigned to each class.
     pub called: BTreeMap<&'static str, Estimate>,
 }
 
-/// How good detection and identification are.
+/// Detection and identification performance.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RadiationReport {
-    /// Length of a pass, seconds.
+    /// Duration of a pass, in seconds.
     pub seconds: f64,
-    /// Passes for each spectrum.
+    /// Number of passes per spectrum.
     pub trials: u32,
     /// The seed.
     pub seed: u64,
-    /// Asked share of false alarms.
+    /// The target false alarm rate.
     pub false_alarm_rate: f64,
-    /// Share of false alarms in backgrounds that the threshold has not seen.
+    /// The false alarm rate on background passes that were not used to set the threshold.
     pub false_alarms: Estimate,
-    /// Natural log of the likelihood ratio from which on it alarms.
+    /// The alarm threshold, as the natural log of the likelihood ratio.
     pub threshold: f64,
-    /// Alarms among passes with a source of the library.
+    /// The alarm rate for sources in the nuclide library.
     pub detection: Estimate,
-    /// True class to called classes; rows of the library's nuclides and background.
+    /// The confusion matrix, keyed by true class. Covers the library's nuclides and the background.
     pub confusion: BTreeMap<&'static str, ConfusionRow>,
-    /// Spectra of nuclides that have no template: what they were called.
+    /// Classification results for nuclides that have no template.
     pub outside_library: ConfusionRow,
-    /// Row by row.
+    /// Results for each input spectrum.
     pub spectra: Vec<SpectrumReport>,
 }
 
-/// What was counted of a group of spectra.
+/// Accumulated counts for a group of spectra.
 #[derive(Debug, Default)]
 struct Tally {
     spectra: u64,
@@ -160,18 +161,18 @@ impl Tally {
     }
 }
 
-/// Draws passes of the spectra of a table and explains them.
+/// Samples passes from reference spectra and runs nuclide identification on them.
 struct Bench<'s> {
     settings: &'s Settings,
     templates: &'static Templates,
     background: SpectralBackground,
 }
 
-/// Draws passes from the spectra of `csv` and says how many are detected, and as what. `progress` is told how many spectra
-/// of how many are done.
+/// Samples passes from the spectra in `csv` and reports how they are detected and classified. `progress` receives the
+/// number of completed steps and the total.
 ///
 /// # Errors
-/// [`RadiationError`] names the line and column of the table, or the setting.
+/// Fails if the table or a setting is invalid. The [`RadiationError`] identifies the line and column, or the setting.
 pub fn evaluate(
     csv: &(impl AsRef<[u8]> + ?Sized),
     settings: &Settings,
@@ -260,13 +261,14 @@ fn check(settings: &Settings) -> Result<(), RadiationError> {
 }
 
 impl Bench<'_> {
-    /// Passes of empty portals for each side: as many as make the asked rate visible.
+    /// Returns the number of background passes used to set the threshold, and again to test it: enough to resolve the
+    /// target false alarm rate.
     fn empty_passes(&self) -> u64 {
         let visible = (20.0 / self.settings.false_alarm_rate).min(100_000.0) as u64;
         visible.max(u64::from(self.settings.trials))
     }
 
-    /// The evidence that the asked share of empty passes exceeds.
+    /// Returns the log-likelihood ratio that background passes exceed at the target false alarm rate.
     fn threshold(&self, empty: &ReferenceSpectrum) -> Result<f64, RadiationError> {
         let mut noise = Noise::new(self.settings.seed, 1);
         let mut evidence = Vec::new();
@@ -330,7 +332,7 @@ impl Bench<'_> {
     }
 }
 
-/// Poisson counts of a spectrum over some seconds, on the grid.
+/// Samples Poisson counts from a spectrum for `seconds`, and rebins them to the templates' energy grid.
 fn drawn(
     templates: &Templates,
     settings: &Settings,

@@ -1,4 +1,5 @@
-//! Every party is kept whole, and whatever is not read is reported for the containers that it concerns.
+//! Tests that no input is silently dropped: parties are read in full, and unread content is reported on the affected
+//! containers.
 
 use portcullis_domain::manifest::PARTIES_MAX;
 use proptest::prelude::*;
@@ -268,7 +269,8 @@ const BODIES: [(&str, &str); 5] = [
     ("COARRI:D:95B:UN", "BGM+98+R+9'TDT+20+V1'EQD+CN+A1'MEA+AAE+G+KGM:9000'"),
 ];
 
-/// Whether a message is refused, has a finding more than the original, or shows the value.
+/// Returns whether the changed message is rejected, has more findings than the original, or contains `value` after
+/// parsing.
 fn is_accounted(kind: &str, original: &str, changed: &str, value: &str) -> bool {
     let findings = |message: &Message| {
         message.findings.len()
@@ -286,7 +288,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_name_or_second_value_planted_anywhere_is_used_or_reported(name in "[A-Z]{4,7} [A-Z]{4,7}", number in 7_001..7_999_u32) {
+    fn injected_name_or_second_value_is_used_or_reported(name in "[A-Z]{4,7} [A-Z]{4,7}", number in 7_001..7_999_u32) {
         for (kind, body) in BODIES {
             let segments = Vec::from_iter(body.split_terminator('\''));
             for (at, segment) in segments.iter().enumerate() {
@@ -300,7 +302,7 @@ proptest! {
                     prop_assert!(is_accounted(kind, body, &changed, &number.to_string()), "{changed}");
                 }
                 for (element, component) in (1..11).flat_map(|element| (0..7).map(move |component| (element, component))) {
-                    // Places and the vessels of other stages are listed as irrelevant.
+                    // The reader deliberately ignores locations and the vessels of other transport stages.
                     if segment.starts_with("LOC") || (segment.starts_with("TDT") && element == 8) {
                         continue;
                     }

@@ -1,4 +1,4 @@
-//! IFCSUM and IFTMCS.
+//! Tests for the forwarding messages IFCSUM and IFTMCS.
 
 use portcullis_domain::document::DocumentKind;
 

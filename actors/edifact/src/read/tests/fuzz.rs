@@ -1,4 +1,4 @@
-//! Corrupted files never panic, and whatever is read from them can be announced.
+//! Fuzz test: the reader never panics on a corrupted file, and every manifest that it returns is valid.
 
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
@@ -6,7 +6,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 
-/// What is spliced into a file, separated by `|`.
+/// Fragments to splice into a file, separated by `|`.
 const PIECES: &str = "'|+|:|?|?'|\n|\r|\0|é|\u{feff}|\u{1d}|-|,|99999999999999999999999|UNA|UNA>*.\\ ~|UNB+UNOY:4'|UNG'|UNH+2+CODECO'|\
     UNT+1+1'|UNZ'|BGM+36++1'|BGM+34++2'|EQD'|EQD+CN+A1++++4'|CNI'|GID'|SGP+A1'|SGP+?''|RFF+BM'|RFF+AAQ:B2'|NAD+CN+X'|DGS+++1'|\
     LOC+147'|LOC+11+éééé'|LOC+9+AéB'|MEA+WT++TNE:18446744073709'|MEA+AAE+T+KGM:1'|MOA+40:18446744073709:EUR'|SEL+1'|\
@@ -25,7 +25,8 @@ fn config() -> ProptestConfig {
     }
 }
 
-/// A place, whether to move to the next segment, how many bytes to remove there, and what to insert.
+/// Generates an edit: a position, whether to advance to the next segment, the number of bytes to remove, and the bytes
+/// to insert.
 fn edit() -> impl Strategy<Value = (Index, bool, usize, Vec<u8>)> {
     let piece = select(
         PIECES

@@ -1,4 +1,4 @@
-//! What each message type means.
+//! Tests how each message type is interpreted.
 
 use portcullis_domain::manifest::{PartyRole, Personal};
 

@@ -1,4 +1,4 @@
-//! Tests, refused messages, amendments, and what a report says about its move.
+//! Tests for messages with the test flag, rejected messages, amendments and movement reports.
 
 use super::accounting::parties;
 use super::vessels::at_rotterdam;

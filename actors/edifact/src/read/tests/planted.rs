@@ -1,4 +1,4 @@
-//! An identifier at any place of a published file reaches screening.
+//! Tests that an identifier injected at any position of a published sample file reaches screening.
 
 use portcullis_domain::routing::references_in;
 
@@ -27,10 +27,12 @@ const FILES: [&str; 16] = [
 const BILL: &str = "EXL2600777";
 const IMO: &str = "9000003";
 
-/// A segment, with the message and the listing in it that it concerns; none for all.
+/// A segment with the indices of the message and the container entry that it applies to. `None` means that it applies
+/// to all.
 type Scoped = (String, Option<usize>, Option<usize>);
 
-/// The segments of a file with two containers in each message. The published manifests have one each.
+/// Returns a file's segments, keeping only the first two containers of each message. The published manifests have one
+/// container each.
 fn shortened(bytes: &[u8]) -> Vec<Scoped> {
     let text = text::normalise(std::str::from_utf8(bytes).unwrap(), &mut Notes::default()).unwrap();
     let trigger = if text.contains("+BAPLIE:") { "LOC+147" } else { "EQD" };
@@ -71,7 +73,8 @@ fn is_screened(value: &str, message: &Message, item: &Item) -> bool {
         || has_unread(&message.findings)
 }
 
-/// The password, and the places where seven digits are a valid quantity, stowage cell or control reference.
+/// Returns true for the password field, and for positions where seven digits are a valid quantity, stowage cell or
+/// control reference.
 fn is_exempt(value: &str, segment: &str, place: (usize, usize)) -> bool {
     match (&segment[..3], place) {
         ("UNB", (6, 0)) => true,
@@ -87,7 +90,8 @@ fn is_exempt(value: &str, segment: &str, place: (usize, usize)) -> bool {
     }
 }
 
-/// The segment with the value at each of its components, and at one more of each element and after the last.
+/// Returns copies of `segment` with `value` injected at each non-exempt component. Also tries an extra component in
+/// each element, and an extra element.
 fn plantings(segment: &str, value: &str) -> Vec<String> {
     let mut elements = Vec::from_iter(segment.split('+').map(|one| Vec::from_iter(one.split(':'))));
     elements.push(Vec::new());
@@ -127,11 +131,12 @@ fn an_identifier_planted_anywhere_in_a_published_file_is_screened_or_refused() {
                     .enumerate()
                     .filter(|(at, _)| of_message.is_none_or(|one| one == *at));
                 for (_, message) in messages {
-                    // It has become the number of other equipment.
+                    // The injected value was parsed as a different equipment number.
                     if message.skipped.iter().any(|one| one.written == value) {
                         continue;
                     }
-                    // Without its qualifier, a stowage cell is a place of the container before it.
+                    // If the qualifier is overwritten, the stowage cell is parsed as a location of the previous
+                    // container.
                     let is_displaced = segment.starts_with("LOC+147")
                         && !planted.starts_with("LOC+147")
                         && message.message_type == MessageType::Baplie;
@@ -155,7 +160,7 @@ fn an_identifier_planted_anywhere_in_a_published_file_is_screened_or_refused() {
 #[test]
 fn an_identifier_planted_in_an_ifcsum_or_iftmcs_is_screened_with_the_containers_of_its_group() {
     let (mut checked, mut missed) = (0, Vec::new());
-    // The containers of each CNI, after those of the whole message.
+    // Container number suffixes: first for the whole message, then for each CNI group.
     let files: [(&str, &[&[&str]]); 2] = [
         ("ifcsum", &[&["019", "024", "030"], &["019", "024"], &["030"]]),
         ("iftmcs", &[&["045"]]),
@@ -186,7 +191,7 @@ fn an_identifier_planted_in_an_ifcsum_or_iftmcs_is_screened_with_the_containers_
                         continue;
                     };
                     let message = &read.messages[0];
-                    // It has become the number of other equipment.
+                    // The injected value was parsed as a different equipment number.
                     if message.items.len() + message.skipped.len() > groups[0].len() {
                         continue;
                     }

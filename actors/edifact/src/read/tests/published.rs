@@ -1,4 +1,5 @@
-//! Files that others wrote. The expected values are those in the files' own descriptions, or read off the files.
+//! Tests against published third-party files. Expected values come from each file's description or from inspecting the
+//! file.
 
 use std::path::PathBuf;
 
@@ -6,7 +7,7 @@ use portcullis_test_support::Missing;
 
 use super::*;
 
-/// Without its test indicator, if it has one.
+/// Loads a file from `PORTCULLIS_TEST_DATA` and removes its test indicator, if any.
 pub(super) fn load(path: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| std::fs::read(root.join(path)).ok());

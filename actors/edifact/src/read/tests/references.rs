@@ -1,4 +1,4 @@
-//! Every identifier and repeated value is kept, for the containers that it concerns.
+//! Tests that every identifier and repeated value is attached to the containers that it applies to.
 
 use portcullis_domain::routing::{Details, REFERENCES_MAX};
 

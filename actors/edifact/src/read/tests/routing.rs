@@ -1,4 +1,4 @@
-//! Direction, calls, ports, bills of lading and collectors.
+//! Tests parsing of a container's direction, vessel calls, ports, bills of lading and collector.
 
 use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::IdentityCheck;
@@ -9,7 +9,7 @@ use super::*;
 
 const VESSEL: &str = "TDT+20+V1+1++EXL:172+++9000003:146::STAR'";
 
-/// Direction, calls, ports and bills; a house bill has a star.
+/// Formats an item's direction, vessel calls, ports and bills. House bills are marked with `*`.
 pub(super) fn summary(item: &Item) -> String {
     let routing = &manifest(item).routing;
     let calls = [("in", &routing.inbound), ("out", &routing.outbound)];
@@ -190,7 +190,7 @@ fn a_gate_out_says_who_collected_the_container_and_a_gate_in_keeps_nobody() {
         assert!(matches!(&items[1].action, Action::GateOut(out) if out.collector == Default::default()));
         assert!(
             read.names.iter().any(|name| name == "AB-12-CD"),
-            "erasure finds the original"
+            "erasure must be able to find the original file"
         );
     }
     let gate_in = message("CODECO:D:95B:UN", &body(34, "FAILED")).items.remove(0);

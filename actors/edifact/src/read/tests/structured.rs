@@ -1,4 +1,4 @@
-//! ASYCUDA files, and an office's own layouts.
+//! Tests for ASYCUDA files and custom XML or JSON layouts.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::routing::Direction;
@@ -17,7 +17,7 @@ const JSON: &str = r#"{"call": "12W", "berth": "North quay", "bills": [{"id": "B
 const BILL: &str = "EXL2600777";
 const NAME: &str = "Quillfeather Trading";
 
-/// The example in the manual.
+/// Returns the example layout from the manual.
 fn own_layout() -> &'static str {
     let page = include_str!("../../../../../docs/reference/layouts.md");
     page.split("```").nth(1).unwrap().trim_start_matches("toml")
@@ -45,7 +45,7 @@ fn is_stopped(message: &Message) -> bool {
     has_unread(&message.findings) || message.items.iter().any(|item| has_unread(&item.findings))
 }
 
-/// The text before the bills, each bill, and the text after them.
+/// Splits the XML into the text before the bills, the bills, and the text after them.
 fn split_bills(xml: &str) -> (&str, Vec<&str>, &str) {
     let (head, rest) = xml.split_at(xml.find("<Bol_segment>").unwrap_or(0));
     let mut bills = Vec::from_iter(rest.split_inclusive("</Bol_segment>"));
@@ -324,7 +324,7 @@ fn a_refusal_names_its_cause() {
     }
 }
 
-/// Whether holds and watch lists see a value, or an officer has to look, for some container.
+/// Returns whether, for any container, `value` is visible to holds and watch lists or an officer's review is required.
 fn reaches_screening(value: &str, message: &Message) -> bool {
     let has_value = |item: &Item| {
         let found = manifest(item);
@@ -358,7 +358,8 @@ fn reaches_screening(value: &str, message: &Message) -> bool {
     is_stopped(message) || message.items.iter().any(has_value) || message.skipped.iter().any(|one| one.written == value)
 }
 
-/// Plants a bill and a name as the text of every element, and in a new child of it.
+/// Injects a bill number and a name into each element, both as its text and as a new child, and asserts that they reach
+/// screening.
 fn plant_everywhere(xml: &str) {
     assert!(!reaches_screening(BILL, &read_by("", xml).unwrap()));
     for (end, _) in xml.match_indices("</") {
@@ -428,7 +429,7 @@ fn mutated(text: &str, edits: &[(usize, usize, String)]) -> String {
     let delimiters = ['<', '>', '"', '\n'];
     let mut pieces = Vec::from_iter(text.split_inclusive(delimiters).map(str::to_owned));
     for (at, from, value) in edits {
-        // Mostly values, so that most files stay well-formed.
+        // Mostly mutate values, so that most files stay well-formed.
         let Some(at) = (at % pieces.len()..pieces.len()).find(|at| *from < 50 || pieces[*at].ends_with(['<', '"']))
         else {
             continue;

@@ -1,4 +1,4 @@
-//! Loading and discharge reports, arrival times, and cargo for other ports.
+//! Tests for loading and discharge reports, arrival times, and cargo bound for other ports.
 
 use super::*;
 use crate::interchange::SkipReason;

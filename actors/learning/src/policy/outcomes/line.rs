@@ -1,4 +1,4 @@
-//! One line of a file of outcomes, checked.
+//! Parses and validates one line of an outcomes file.
 
 use std::collections::BTreeMap;
 
@@ -11,14 +11,14 @@ use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use serde::Deserialize;
 
-/// Field and reason.
+/// A field path and an error message.
 type Refused = (String, String);
 
-/// The most pieces of evidence of one container.
+/// Maximum number of evidence entries per container.
 const EVIDENCE_MAX: usize = 64;
-/// The most goods items of one container.
+/// Maximum number of goods items per container.
 const GOODS_MAX: usize = 999;
-/// A container that is picked less often than once in a million stands for more than a port has.
+/// With a lower sampling probability, one sample would represent more containers than a port handles.
 const PROBABILITY_MIN: f64 = 1e-6;
 
 #[derive(Debug, Deserialize)]
@@ -55,25 +55,25 @@ struct Piece {
     findings: Vec<String>,
 }
 
-/// A container whose truth was found out.
+/// A container with its examination result.
 #[derive(Debug, Clone)]
 pub(super) struct Outcome {
     pub(super) container: String,
     pub(super) at: Timestamp,
-    /// Picked by lot, whatever was known about it.
+    /// Whether the container was selected at random, regardless of risk.
     pub(super) random: bool,
-    /// The chance with which the truth of a container like this one was found out: above 0, at most 1.
+    /// The probability that such a container is selected for examination: above 0 and at most 1.
     pub(super) sampling_probability: f64,
-    /// What was inside, each family once.
+    /// The threat families found, without duplicates.
     pub(super) content: Vec<ThreatFamily>,
     pub(super) manifest: Manifest,
     pub(super) evidence: Vec<Evidence>,
 }
 
 impl Outcome {
-    /// Reads a line.
+    /// Parses one line of JSON.
     pub(super) fn parse(line: &[u8]) -> Result<Self, Refused> {
-        // What is missing or unknown is named in the message; "" is the line itself.
+        // An empty path refers to the whole line. Serde's message already includes any missing or unknown field.
         let line: Line = serde_json::from_slice(line).map_err(|error| (String::new(), error.to_string()))?;
         let container = EquipmentId::new(&line.container).map_err(|error| refused("container", error.to_string()))?;
         let probability = line.sampling_probability;
@@ -129,7 +129,7 @@ impl Outcome {
     }
 }
 
-/// What requirements and their scopes look at.
+/// Builds a manifest with only the fields that policy requirements and their scopes depend on.
 fn manifest(empty: bool, commodity_codes: Vec<String>) -> Manifest {
     Manifest {
         empty,
@@ -177,7 +177,7 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
             })?;
         weights = weights.with(family, weight);
     }
-    // What is declared is known before the pass.
+    // Manifest evidence is available before the pass, so it defaults to sample 0.
     let manifest = modality == Modality::Manifest;
     let sample = SampleNo(piece.sample.unwrap_or(u32::from(!manifest)));
     let findings = piece
@@ -203,7 +203,7 @@ fn evidence(path: &str, piece: Piece, at: Timestamp) -> Result<Evidence, Refused
             first: 1,
             last: 1,
         }),
-        // The file does not bring the readings along.
+        // The file has no raw readings to hash.
         digest: Digest([0; 32]),
         interpreter: "outcomes/1".to_owned(),
         score: None,
@@ -290,7 +290,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_bytes_panic(bytes in prop::collection::vec(any::<u8>(), 0..200), cut in 0..400_usize) {
+        fn arbitrary_input_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..200), cut in 0..400_usize) {
             let _ = Outcome::parse(&bytes);
             let _ = Outcome::parse(GOOD.as_bytes().get(..cut).unwrap_or_default());
         }

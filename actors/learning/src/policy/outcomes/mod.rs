@@ -1,20 +1,23 @@
-//! Policies from what inspections found, instead of from a world.
+//! Trains policies from real examination outcomes instead of simulated data.
 //!
-//! # The file
-//! JSON Lines: one container a line, whose truth was found out.
+//! # File format
+//! JSON Lines, with one examined container per line.
 //! ```json
 //! {"container":"CBHU6192031","at_ms":1767254400000,"selection":"random","sampling_probability":0.01,"content":[],
 //!  "evidence":[{"modality":"manifest","ability":"clear","weights":{"undeclared":-1000}},
 //!              {"modality":"radiography","ability":"clear","sample":2,"weights":{"narcotics":-4200,"undeclared":-3100}}]}
 //! ```
-//! (here on three lines to be read). Weights are milli-decibans; families that are not named weigh 0.
+//! The example is wrapped for readability. Weights are in milli-decibans, and omitted families default to 0.
 //! `docs/reference/training-data.md` describes every field.
 //!
-//! # Why the chance of selection matters
-//! Released containers are mostly never opened, so what a port knows comes from those that something spoke against. Counted as they
-//! are, they make threats look common and sensors blind to what was never looked for. Each container therefore stands
-//! for 1 / `sampling_probability` containers (Horvitz and Thompson, J. Am. Stat. Assoc. 47 (1952) 663), and there must be some
-//! that were picked by lot, whatever was known about them: without those no weight makes up for what is missing.
+//! # Selection bias
+//! Released containers are rarely opened, so most outcomes come from containers that were already suspicious.
+//! Unweighted, they overstate how common threats are and misrepresent sensor performance on threats that were never
+//! targeted.
+//!
+//! Each container is therefore weighted by 1 / `sampling_probability` (Horvitz and Thompson, J. Am. Stat. Assoc. 47
+//! (1952) 663). The data must also include a random sample, chosen regardless of risk: weighting cannot correct for
+//! containers that had no chance of selection.
 
 mod line;
 
@@ -33,24 +36,24 @@ use super::{Labelled, LearnError, LearnOptions, Learned, learn};
 use crate::binormal::positives_needed;
 use crate::estimate::Share;
 
-/// Containers picked by lot without which nothing is learned: a hundred for each part that the samples are divided into.
+/// Minimum number of randomly selected containers: 100 for each of the three splits.
 pub const RANDOM_MIN: u64 = 300;
-/// Examples without which the rule of a family is not learned: ten for each part.
+/// Minimum number of examples needed to train a family's rule: ten per split.
 pub const FAMILY_MIN: u64 = 30;
-/// The longest line, bytes.
+/// Maximum line length, in bytes.
 pub const LINE_MAX: usize = 1 << 20;
-/// The most lines.
+/// Maximum number of non-blank lines.
 pub const LINES_MAX: usize = 5_000_000;
 
-/// Checks one line of a file by itself.
+/// Validates a single line of an outcomes file.
 ///
 /// # Errors
-/// Gives the field and what is wrong with it; the field is empty where it is the line as a whole.
+/// Returns the invalid field's path and an error message. The path is empty if the error applies to the whole line.
 pub fn check_line(line: &[u8]) -> Result<(), (String, String)> {
     Outcome::parse(line).map(|_| ())
 }
 
-/// Why a file of outcomes was refused, or nothing could be learned from it.
+/// An error in reading an outcomes file or training on it.
 #[derive(Debug, thiserror::Error)]
 pub enum OutcomesError {
     /// The file could not be read.
@@ -58,22 +61,22 @@ pub enum OutcomesError {
     Read {
         /// The file.
         file: String,
-        /// Why.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// A line is not an outcome.
+    /// A line is invalid.
     #[error("{file}, line {line}, field {field}: {why}")]
     Line {
         /// The file.
         file: String,
-        /// Number of the line, from 1.
+        /// The one-based line number.
         line: usize,
         /// Path of the field within the line.
         field: String,
-        /// What is wrong and what would be right.
+        /// A description of the error and the expected value.
         why: String,
     },
-    /// Too few containers were picked by lot.
+    /// Too few containers were selected at random.
     #[error(
         "{file}: {found} containers have selection \"random\", but at least {RANDOM_MIN} are needed. Targeted \
          examinations say nothing about released containers: examine a random sample, chosen regardless of \
@@ -82,10 +85,10 @@ pub enum OutcomesError {
     NotRandom {
         /// The file.
         file: String,
-        /// How many there are.
+        /// The number of randomly selected containers.
         found: u64,
     },
-    /// Innocent containers stand for so different numbers that they know too little.
+    /// The compliant containers' effective sample size is too small, typically because their weights are uneven.
     #[error(
         "{file}: the effective sample size of the compliant containers is {effective}, but at least {RANDOM_MIN} \
          are needed; sample more containers at random, or with a higher probability"
@@ -93,10 +96,10 @@ pub enum OutcomesError {
     Uneven {
         /// The file.
         file: String,
-        /// Kish's number of trials.
+        /// Kish's effective sample size.
         effective: u64,
     },
-    /// Families have too few examples, and there is no policy whose rules they could keep.
+    /// Some families have too few examples, and there is no base policy to fall back on.
     #[error(
         "{file}: too few examples of {families}. A rule needs {FAMILY_MIN}, a guarantee {needed_to_guarantee}. \
          Add examples, or pass a base policy (--base) to keep its rules for these families"
@@ -104,17 +107,17 @@ pub enum OutcomesError {
     TooFew {
         /// The file.
         file: String,
-        /// The families with how many each has.
+        /// The affected families and their example counts.
         families: String,
-        /// Examples without which no miss rate can be guaranteed as asked.
+        /// The number of examples needed to guarantee the target miss rate.
         needed_to_guarantee: u64,
     },
-    /// Nothing could be learned.
+    /// Training failed.
     #[error(transparent)]
     Learn(#[from] LearnError),
 }
 
-/// Containers whose truth was found out.
+/// A validated, weighted data set of examination outcomes.
 #[derive(Debug, Clone)]
 pub struct Outcomes {
     file: String,
@@ -122,31 +125,32 @@ pub struct Outcomes {
     summary: OutcomesSummary,
 }
 
-/// What a file of outcomes holds.
+/// Summary statistics of an outcomes file.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct OutcomesSummary {
-    /// Containers.
+    /// Total number of containers.
     pub containers: u64,
-    /// Of those picked by lot.
+    /// Number of randomly selected containers.
     pub random: u64,
-    /// Without a threat.
+    /// Number of compliant containers.
     pub innocent: u64,
-    /// As many equally likely innocent containers would know as much (Kish).
+    /// Kish's effective sample size of the compliant containers.
     pub innocent_effective: f64,
-    /// Examples of each family.
+    /// Number of examples of each family.
     pub threats: BTreeMap<&'static str, u64>,
-    /// Containers with several families. Each counts for the one that is rarest in the file.
+    /// Number of containers with several threat families. Each is labelled with whichever of its families is rarest in
+    /// the file.
     pub with_several: u64,
-    /// How many containers the one stands for that stands for most, relative to the mean.
+    /// The largest sample weight, relative to the mean.
     pub heaviest: f64,
 }
 
-/// A policy learned from outcomes.
+/// A policy trained on examination outcomes.
 #[derive(Debug, Clone)]
 pub struct LearnedFromOutcomes {
-    /// The policy and what is known about it.
+    /// The policy and its evaluation.
     pub learned: Learned,
-    /// Families that could not be learned: their rules are those of the base policy.
+    /// Families with too few examples, which retain the base policy's rules.
     pub kept: Vec<&'static str>,
 }
 
@@ -154,7 +158,8 @@ impl Outcomes {
     /// Reads a file.
     ///
     /// # Errors
-    /// Names line and field of the first that is wrong; refuses files that nothing true can be learned from.
+    /// Fails at the first invalid line, reporting its number and field. Also fails if the random sample or the
+    /// effective sample size is too small.
     pub fn load(path: &Path) -> Result<Self, OutcomesError> {
         let name = path.display().to_string();
         let file = File::open(path).map_err(|source| OutcomesError::Read {
@@ -164,7 +169,7 @@ impl Outcomes {
         Self::read(BufReader::new(file), &name)
     }
 
-    /// Like [`Outcomes::load`], from anything that can be read; `name` stands in errors.
+    /// Like [`Outcomes::load`], but reads from `input`. `name` identifies the input in errors.
     pub fn read(mut input: impl BufRead, name: &str) -> Result<Self, OutcomesError> {
         let mut found: Vec<Outcome> = Vec::new();
         let mut known: HashMap<(String, u64), usize> = HashMap::new();
@@ -279,16 +284,16 @@ impl Outcomes {
         })
     }
 
-    /// What the file holds.
+    /// Returns the file's summary statistics.
     pub fn summary(&self) -> &OutcomesSummary {
         &self.summary
     }
 
-    /// Learns a policy as [`learn`] does. Families with fewer examples than [`FAMILY_MIN`] keep the rules of `base`; other
-    /// settings of `base` are kept as [`LearnOptions::base`] says.
+    /// Trains a policy with [`learn`]. Families with fewer than [`FAMILY_MIN`] examples retain the rules of `base`. See
+    /// [`LearnOptions::base`] for the other inherited settings.
     ///
     /// # Errors
-    /// Refuses too few examples: of a family without a base policy, or of threats altogether.
+    /// Fails if a family has too few examples and there is no base policy, or if there are too few threats overall.
     pub fn learn(
         &self,
         base: Option<Policy>,
@@ -305,7 +310,7 @@ impl Outcomes {
             return Err(OutcomesError::TooFew {
                 file: self.file.clone(),
                 families: families.join(", "),
-                // A third of the examples serves for claims.
+                // Only a third of the examples is used to estimate the guarantee.
                 needed_to_guarantee: 3 * positives_needed(options.alpha),
             });
         }
