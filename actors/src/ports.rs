@@ -75,7 +75,7 @@ pub trait Link: Send + Sync + 'static {
     /// Queues a message for `node` without blocking.
     ///
     /// # Errors
-    /// If the queue is full or the node is unreachable. The message is dropped.
+    /// Fails if the queue is full or the node is unreachable. The message is dropped.
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError>;
 }
 
@@ -127,7 +127,7 @@ pub trait ReadingDecoder: Send + Sync + 'static {
     /// Decodes `body`.
     ///
     /// # Errors
-    /// A human-readable description of what is malformed.
+    /// Fails with a human-readable description if `body` is malformed.
     fn decode(&self, body: &[u8]) -> Result<Reading, String>;
 }
 

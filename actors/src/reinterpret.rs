@@ -79,7 +79,7 @@ impl Reinterpreter {
     /// stored readings.
     ///
     /// # Errors
-    /// If the stored readings cannot be decoded or yield no evidence.
+    /// Fails if the stored readings cannot be decoded or yield no evidence.
     pub async fn evidence(
         &self,
         case: &Inspection,
@@ -129,7 +129,7 @@ impl Reinterpreter {
 /// evidence of each sensor with its readings.
 ///
 /// # Errors
-/// If the stored readings cannot be decoded or yield no evidence.
+/// Fails if the stored readings cannot be decoded or yield no evidence.
 pub async fn reanalyse_pass(
     case: &Inspection,
     stored: &[(&Evidence, impl AsRef<[u8]>)],
@@ -166,7 +166,7 @@ struct Replay<'a> {
     images: &'a ImageWeighing,
     /// The policy whose external algorithms need the readings, if any do.
     algorithms_of: Option<&'a Policy>,
-    /// The pieces of evidence that share one log entry.
+    /// The number of evidence items that share one log entry.
     evidence_count: usize,
     decoder: &'a dyn ReadingDecoder,
 }

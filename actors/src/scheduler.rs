@@ -65,7 +65,7 @@ pub(crate) struct SchedulerActor {
     loads: BTreeMap<LaneId, (LaneLoad, Instant)>,
     /// The earliest time for the next assignment to each lane that had one refused.
     retry_at: BTreeMap<LaneId, Instant>,
-    /// The same after refused advice.
+    /// The earliest time to plan again after an `Advise` command was refused.
     advise_retry_at: Instant,
 }
 
@@ -211,15 +211,15 @@ impl SchedulerActor {
         }
     }
 
-    /// Plans assignments of queued containers to lanes with a free slot, and proposes them. A poll plans in any case, so that
-    /// advice for a removed lane is withdrawn.
+    /// Plans assignments of queued containers to lanes with a free slot, and proposes them. If `is_poll` is set, plans
+    /// even without a free slot, so that advice pointing to a removed lane is withdrawn.
     fn assign(&mut self, ledger: &Ledger, is_poll: bool) {
         let pending: Vec<SchedulerCommandTag> = self.context.commands.pending().copied().collect();
         let live = self.candidates(ledger, &pending);
         let has_advisory_lane = ledger
             .lanes()
             .any(|(_, lane)| lane.spec.terminal == self.terminal && ledger.takes_advice(lane));
-        // Advice changes the queues that the next plan counts, so that has to wait until the local replica shows it.
+        // Lane advice changes the queue lengths used by the planner, so wait until the local replica has applied it.
         let awaits_advice = pending.contains(&SchedulerCommandTag::Advise) || Instant::now() < self.advise_retry_at;
         let has_work = is_poll || has_advisory_lane || live.iter().any(|lane| lane.slot_free);
         if self.queued.is_empty() || awaits_advice || !has_work {

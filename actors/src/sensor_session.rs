@@ -48,8 +48,8 @@ pub(crate) struct VerifiedReading {
     pub(crate) reading: Reading,
 }
 
-/// Buffers what a sensor sends outside a pass for the next one: background measurements, blank swabs, and documents
-/// that describe the readings to follow.
+/// Buffers the readings that a sensor sends between passes, for use in the next pass: background measurements, blank
+/// swabs, and documents that describe the readings to follow.
 #[derive(Debug, Default)]
 pub(crate) struct PrePassBuffer {
     /// The readings received since the last pass began.
@@ -339,8 +339,8 @@ impl SensorSession {
         self.readings.push(reading.signed);
     }
 
-    /// Counts a rejected reading and adds the finding that its reason calls for. A stray reading, such as a duplicate
-    /// or one for another pass, does not degrade the evidence.
+    /// Counts a rejected reading and adds the finding for its rejection reason. A stray reading, such as a duplicate or
+    /// one for another pass, does not degrade the evidence.
     pub(crate) fn record_rejection(&mut self, rejection: &Untaken) {
         match self
             .refused
@@ -365,8 +365,8 @@ impl SensorSession {
         }
     }
 
-    /// Builds the end-of-pass report for the device; `broke_off` means that the pass was aborted. It omits findings
-    /// about the container, and those that repeat the separately listed rejections.
+    /// Builds the end-of-pass report for the device. The report omits findings about the container, and findings that
+    /// duplicate the separately listed rejections.
     pub(crate) fn pass_report(&self, inspection: InspectionNo, pass: PassNo, broke_off: bool) -> PassReport {
         let is_refusal = |finding: &Finding| {
             let mut reasons = self.refused.iter().map(|refused| refused.reason.as_str());

@@ -137,7 +137,7 @@ impl Link for FakePorts {
 }
 
 impl Blobs for FakePorts {
-    /// Finds every record clean for the sensors of [`full_lane`]. Fails like `put`.
+    /// Returns clean evidence for each sensor of [`full_lane`], regardless of the record. Fails if `store_full` is set.
     fn interpret(&self, task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
         Box::pin(async move {
             self.put(task.inspection, Vec::new()).await?;

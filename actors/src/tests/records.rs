@@ -17,7 +17,8 @@ use super::harness::*;
 
 const SCANNER: &str = "gantry";
 
-/// Installs the lane, and returns a container whose record is in its inbox. The store cannot be read yet.
+/// Defines the lane and its scanner, and returns an inspection with a record in the lane's inbox. Leaves `store_full`
+/// set, so that interpreting the record fails.
 async fn receive_record(cluster: &TestCluster) -> InspectionNo {
     let lane = LaneSpec {
         devices: vec![device_spec("controller-1", DeviceKind::Controller)],

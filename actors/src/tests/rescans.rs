@@ -147,7 +147,7 @@ async fn a_lane_with_some_required_sensors_scans_once_without_a_call_up_and_stay
             ledger.inspection(no).unwrap().stage == Stage::Queued
         })
         .await;
-    // The second report is of a truck that has not moved.
+    // The truck has not moved when its arrival is reported again, so there must be no second scan.
     for _ in 0..2 {
         controller.arrive(&cluster.case(no).equipment).await;
         let order = controller.expect_barrier().await;

@@ -9,7 +9,8 @@ use crate::error::Error;
 use crate::note::{Note, Signature, Signer};
 use crate::text;
 
-/// The origin of a cluster's log, which is also the name of its keys. A restored cluster has a new one.
+/// Returns the origin (unique name) of a cluster's log, which is also the name of its keys. A restored cluster has a
+/// new origin.
 pub fn origin(cluster: ClusterId) -> String {
     format!("portcullis/{cluster}")
 }
@@ -17,11 +18,11 @@ pub fn origin(cluster: ClusterId) -> String {
 /// The state of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// Which log.
+    /// The unique name of the log.
     pub origin: String,
     /// The number of entries.
     pub size: u64,
-    /// The Merkle root over them.
+    /// The Merkle root of the entries.
     pub root: Digest,
 }
 
@@ -33,7 +34,7 @@ pub struct SignedCheckpoint {
 }
 
 impl Checkpoint {
-    /// Signs it.
+    /// Signs the checkpoint.
     pub fn sign(self, signer: &Signer) -> SignedCheckpoint {
         let note = signer.sign(format!(
             "{}\n{}\n{}\n",
@@ -46,12 +47,12 @@ impl Checkpoint {
 }
 
 impl SignedCheckpoint {
-    /// What is signed.
+    /// Returns the checkpoint without its signatures.
     pub fn checkpoint(&self) -> &Checkpoint {
         &self.checkpoint
     }
 
-    /// The text and its signatures.
+    /// Returns the underlying signed note.
     pub fn note(&self) -> &Note {
         &self.note
     }

@@ -1,14 +1,14 @@
-//! Why a text cannot be read, or does not verify.
+//! Parsing and verification errors.
 
 /// A malformed input, or a failed check.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The input is not in the format.
+    /// The input could not be parsed.
     #[error("not a valid {what}: {why}")]
     Malformed {
-        /// The format.
+        /// The name of the expected format.
         what: &'static str,
-        /// What is wrong.
+        /// A description of the problem.
         why: String,
     },
     /// A signature of a known key does not verify.
@@ -17,7 +17,7 @@ pub enum Error {
         /// The key's name and id.
         key: String,
     },
-    /// No trusted key has signed.
+    /// The checkpoint is not signed by a trusted key.
     #[error("the checkpoint of {origin} is not signed by a trusted key, or by a successor of one")]
     UntrustedKey {
         /// The checkpoint's origin.
@@ -26,14 +26,14 @@ pub enum Error {
     /// Too few witnesses have cosigned.
     #[error("the checkpoint has {found} of the {required} required cosignatures; missing: {missing}")]
     TooFewCosignatures {
-        /// Valid cosignatures of trusted witnesses.
+        /// The number of valid cosignatures from trusted witnesses.
         found: usize,
-        /// The quorum.
+        /// The number of cosignatures required.
         required: usize,
-        /// The names of the other witnesses.
+        /// The comma-separated names of the witnesses that have not cosigned.
         missing: String,
     },
-    /// An inclusion proof fails.
+    /// An inclusion proof is invalid.
     #[error("the proof does not show that this is entry {index} of the log of {size} entries")]
     NotIncluded {
         /// The claimed position.
@@ -41,7 +41,7 @@ pub enum Error {
         /// The size of the tree.
         size: u64,
     },
-    /// A consistency proof fails.
+    /// A consistency proof is invalid.
     #[error("the log of {new} entries does not extend the earlier log of {old} entries")]
     Inconsistent {
         /// The earlier size.

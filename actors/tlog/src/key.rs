@@ -11,7 +11,7 @@ use crate::text;
 
 const NAME_MAX: usize = 255;
 
-/// What a key signs. The value is its signature type.
+/// The role of a key. The discriminant is its signature type byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyKind {
     /// Ed25519 signatures of notes: the key of a log.
@@ -20,7 +20,7 @@ pub enum KeyKind {
     Witness = 4,
 }
 
-/// A named public key, written `name+id+base64`.
+/// A named public key, formatted as `name+id+base64`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifierKey {
     name: String,
@@ -29,35 +29,35 @@ pub struct VerifierKey {
 }
 
 impl VerifierKey {
-    /// `name` must not be empty or contain spaces or `+`.
+    /// Creates a key. `name` must not be empty or contain spaces or `+`.
     pub fn new(name: impl Into<String>, kind: KeyKind, public: [u8; 32]) -> Self {
         let name = name.into();
         Self { name, kind, public }
     }
 
-    /// The name. That of a log's key is the log's origin.
+    /// Returns the key name. For a log key, this is the log's origin.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What it signs.
+    /// Returns the role of the key.
     pub fn kind(&self) -> KeyKind {
         self.kind
     }
 
-    /// The Ed25519 public key.
+    /// Returns the Ed25519 public key.
     pub fn public(&self) -> [u8; 32] {
         self.public
     }
 
-    /// The first four bytes of SHA-256(name, newline, type, key).
+    /// Returns the key id: the first four bytes of SHA-256(name, newline, type, key).
     pub fn id(&self) -> u32 {
         let hashed = [self.name.as_bytes(), &[b'\n', self.kind as u8], &self.public].concat();
         let Digest([a, b, c, d, ..]) = Digest::of(&hashed);
         u32::from_be_bytes([a, b, c, d])
     }
 
-    /// `name+id`, for messages.
+    /// Returns `name+id`, for use in messages.
     pub fn label(&self) -> String {
         format!("{}+{:08x}", self.name, self.id())
     }

@@ -1,6 +1,9 @@
 //! The C2SP formats of a transparency log: signed notes, checkpoints, cosignatures, proofs and tiles.
 //!
-//! Each text format is read with `FromStr` and written with `Display`. Nothing here does I/O.
+//! These formats let third parties verify the decision log. Start with `SignedCheckpoint` and `Trust::verify`; a
+//! `Receipt` then proves that an entry is in the log.
+//!
+//! Each text format is parsed with `FromStr` and written with `Display`. The crate does no I/O.
 
 mod checkpoint;
 mod error;

@@ -19,16 +19,16 @@ pub struct Signature {
     pub name: String,
     /// The id of the key.
     pub id: u32,
-    /// What follows the id.
+    /// The signature bytes, without the leading key id.
     pub bytes: Vec<u8>,
 }
 
-/// A text with signatures, which parsing does not verify.
+/// A text with its signatures. Parsing does not verify them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Note {
     /// The signed text, with its final newline.
     pub text: String,
-    /// At least one.
+    /// The signature lines. There is at least one.
     pub signatures: Vec<Signature>,
 }
 
@@ -47,7 +47,7 @@ impl Signature {
         }
     }
 
-    /// Whether the line names this key.
+    /// Returns whether the line's key name and id match `key`. Does not verify the signature.
     pub fn names(&self, key: &VerifierKey) -> bool {
         self.name == key.name() && self.id == key.id()
     }
@@ -80,19 +80,20 @@ impl FromStr for Signature {
 }
 
 impl Note {
-    /// Whether a log's key has signed the text.
+    /// Returns whether the log key `key` has signed the text.
     ///
     /// # Errors
-    /// A signature names the key and is invalid.
+    /// Fails if a signature attributed to `key` is invalid.
     pub fn is_signed_by(&self, key: &VerifierKey) -> Result<bool, Error> {
         let check = |bytes: &[u8]| key.verifies(self.text.as_bytes(), bytes).then_some(());
         Ok(self.checked(key, KeyKind::Log, check)?.is_some())
     }
 
-    /// When a witness has cosigned the text, in Unix seconds, if it has.
+    /// Returns the time at which the witness `key` cosigned the text, in Unix seconds, or `None` if it has not
+    /// cosigned.
     ///
     /// # Errors
-    /// A cosignature names the key and is invalid.
+    /// Fails if a cosignature attributed to `key` is invalid.
     pub fn cosigned_at(&self, key: &VerifierKey) -> Result<Option<u64>, Error> {
         self.checked(key, KeyKind::Witness, |bytes| {
             let (time, signature) = bytes.split_first_chunk()?;
@@ -159,7 +160,7 @@ impl FromStr for Note {
 }
 
 impl Signer {
-    /// The key of an Ed25519 seed.
+    /// Creates a signer from an Ed25519 seed.
     pub fn new(name: impl Into<String>, seed: [u8; 32]) -> Self {
         Self {
             name: name.into(),
@@ -167,12 +168,12 @@ impl Signer {
         }
     }
 
-    /// The key that verifies [`Self::sign`].
+    /// Returns the key that verifies signatures from [`Self::sign`].
     pub fn verifier(&self) -> VerifierKey {
         VerifierKey::new(&*self.name, KeyKind::Log, self.key.verifying_key().to_bytes())
     }
 
-    /// The key that verifies [`Self::cosign`].
+    /// Returns the key that verifies cosignatures from [`Self::cosign`].
     pub fn witness_verifier(&self) -> VerifierKey {
         VerifierKey::new(&*self.name, KeyKind::Witness, self.key.verifying_key().to_bytes())
     }
@@ -183,7 +184,7 @@ impl Signer {
         Note { text, signatures }
     }
 
-    /// Cosigns a text as a witness, at a time in Unix seconds.
+    /// Cosigns `text` as a witness. `time` is in Unix seconds.
     pub fn cosign(&self, text: &str, time: u64) -> Signature {
         let bytes = [&time.to_be_bytes()[..], &self.raw(&cosigned_message(time, text))].concat();
         Signature::by(&self.witness_verifier(), bytes)
@@ -194,7 +195,7 @@ impl Signer {
     }
 }
 
-/// Leaves the private key out.
+/// Omits the private key.
 impl fmt::Debug for Signer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Signer({})", self.verifier().label())

@@ -1,7 +1,7 @@
 //! Inclusion and consistency proofs (RFC 9162, section 2.1).
 //!
-//! A proof is the roots of some subtrees, from the bottom up. The `_ranges` functions say which, so that a prover can take the roots
-//! from whatever it stores.
+//! A proof is a list of subtree roots, ordered bottom-up. The `_ranges` functions return the leaf ranges of those
+//! subtrees, so that a prover can fetch the roots from its own storage.
 
 use std::ops::Range;
 
@@ -11,12 +11,14 @@ use portcullis_domain::merkle::{node_hash, root_of};
 use crate::checkpoint::Checkpoint;
 use crate::error::Error;
 
-/// Where a subtree of at least two leaves is split: after the largest power of two below its size.
+/// Returns the split point of a subtree with at least two leaves. The left child's size is the largest power of two
+/// below the subtree's size.
 fn middle(range: &Range<u64>) -> u64 {
     range.start + (1 << (range.end - range.start - 1).ilog2())
 }
 
-/// The subtrees of the inclusion proof of entry `index` in a tree of `size` leaves; none if it is beyond the tree.
+/// Returns the subtrees in the inclusion proof of entry `index` in a tree of `size` leaves. The result is empty if
+/// `index` is out of range.
 pub fn inclusion_ranges(index: u64, size: u64) -> Vec<Range<u64>> {
     let (mut tree, mut ranges) = (0..size, Vec::new());
     while index < size && tree.end - tree.start > 1 {
@@ -30,7 +32,7 @@ pub fn inclusion_ranges(index: u64, size: u64) -> Vec<Range<u64>> {
     ranges
 }
 
-/// The subtrees of the consistency proof between two sizes; none unless `0 < old < new`.
+/// Returns the subtrees in the consistency proof between two tree sizes. The result is empty unless `0 < old < new`.
 pub fn consistency_ranges(old: u64, new: u64) -> Vec<Range<u64>> {
     let (mut tree, mut ranges) = (0..new, Vec::new());
     if old == 0 || old >= new {
@@ -43,7 +45,7 @@ pub fn consistency_ranges(old: u64, new: u64) -> Vec<Range<u64>> {
         ranges.push(beside);
         tree = inside;
     }
-    // The verifier knows the root of the whole old tree.
+    // Omit a subtree that spans the whole old tree, because the verifier already has that root.
     if tree.start > 0 {
         ranges.push(tree);
     }
@@ -56,12 +58,12 @@ fn roots(hashes: &[Digest], ranges: Vec<Range<u64>>) -> Vec<Digest> {
     ranges.into_iter().map(root).collect()
 }
 
-/// The inclusion proof of entry `index` in the tree over these leaf hashes, in linear time.
+/// Builds the inclusion proof of entry `index` from all leaf hashes, in linear time.
 pub fn prove_inclusion(hashes: &[Digest], index: u64) -> Vec<Digest> {
     roots(hashes, inclusion_ranges(index, hashes.len() as u64))
 }
 
-/// The consistency proof from the first `old` of these leaf hashes to all of them, in linear time.
+/// Builds the consistency proof between the first `old` leaf hashes and all of `hashes`, in linear time.
 pub fn prove_consistency(hashes: &[Digest], old: u64) -> Vec<Digest> {
     roots(hashes, consistency_ranges(old, hashes.len() as u64))
 }
@@ -69,7 +71,7 @@ pub fn prove_consistency(hashes: &[Digest], old: u64) -> Vec<Digest> {
 /// Checks that the leaf with this hash is entry `index` of the checkpoint's tree.
 ///
 /// # Errors
-/// [`Error::NotIncluded`].
+/// Fails with [`Error::NotIncluded`] if the proof is invalid.
 pub fn verify_inclusion(leaf_hash: Digest, index: u64, proof: &[Digest], tree: &Checkpoint) -> Result<(), Error> {
     let ranges = inclusion_ranges(index, tree.size);
     let up = |hash, (range, beside): (&Range<u64>, &Digest)| match range.start < index {
@@ -87,7 +89,7 @@ pub fn verify_inclusion(leaf_hash: Digest, index: u64, proof: &[Digest], tree: &
 /// its backup.
 ///
 /// # Errors
-/// [`Error::Inconsistent`].
+/// Fails with [`Error::Inconsistent`] if the proof is invalid.
 pub fn verify_consistency(old: &Checkpoint, new: &Checkpoint, proof: &[Digest]) -> Result<(), Error> {
     let ranges = consistency_ranges(old.size, new.size);
     let (mut old_root, mut new_root) = (old.root, old.root);

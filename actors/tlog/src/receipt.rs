@@ -1,4 +1,4 @@
-//! Proofs as files that carry their checkpoint.
+//! File formats that bundle a proof with its checkpoint.
 
 use std::fmt;
 use std::str::FromStr;
@@ -20,29 +20,29 @@ pub struct Receipt {
     pub index: u64,
     /// The inclusion proof.
     pub proof: Vec<Digest>,
-    /// The tree.
+    /// The checkpoint that the proof is verified against.
     pub checkpoint: SignedCheckpoint,
 }
 
 /// A consistency proof with the later checkpoint: the body of `add-checkpoint` (c2sp.org/tlog-witness).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsistencyProof {
-    /// The earlier size.
+    /// The size of the earlier tree.
     pub old: u64,
-    /// The proof.
+    /// The proof hashes.
     pub proof: Vec<Digest>,
-    /// The later tree.
+    /// The checkpoint of the later tree.
     pub checkpoint: SignedCheckpoint,
 }
 
 impl Receipt {
-    /// The first line.
+    /// The first line of a receipt.
     pub const HEADER: &str = "c2sp.org/tlog-proof@v1";
 
     /// Checks that `leaf` is in the checkpoint's tree. The checkpoint's signatures are not checked.
     ///
     /// # Errors
-    /// [`Error::NotIncluded`].
+    /// Fails with [`Error::NotIncluded`] if the proof is invalid.
     pub fn verify(&self, leaf: &[u8]) -> Result<(), Error> {
         verify_inclusion(leaf_hash(leaf), self.index, &self.proof, self.checkpoint.checkpoint())
     }

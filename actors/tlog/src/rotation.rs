@@ -1,7 +1,7 @@
 //! Key rotation: each key endorses its successor, so that the holder of an old public key can find the current one.
 //!
-//! An endorsement is a signed note of three lines: [`HEADER`], the old key and the new key. Its second line is not a number, so it
-//! cannot be mistaken for a checkpoint. A chain is such notes one after another, oldest first.
+//! An endorsement is a signed note of three lines: [`HEADER`], the old key and the new key. Its second line is not a
+//! number, so it cannot be mistaken for a checkpoint. A key chain is a concatenation of endorsements, oldest first.
 
 use std::fmt;
 use std::str::FromStr;
@@ -18,15 +18,15 @@ const ENDORSEMENTS_MAX: usize = 10_000;
 /// An old key's statement that a new key succeeds it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Endorsement {
-    /// The key that signs.
+    /// The outgoing key, which signs the endorsement.
     pub old: VerifierKey,
-    /// Its successor. After a restore it has another name.
+    /// The successor key. Its name differs from the old key's after a cluster restore.
     pub new: VerifierKey,
     /// The signature of the note.
     pub signature: [u8; 64],
 }
 
-/// The endorsements of a log, oldest first. It need not come from a trusted source.
+/// The endorsements of a log, oldest first. The chain need not come from a trusted source.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct KeyChain(pub Vec<Endorsement>);
 
@@ -63,10 +63,10 @@ impl Endorsement {
 }
 
 impl KeyChain {
-    /// `trusted` and its successors, oldest first. Trust never extends to earlier keys.
+    /// Returns `trusted` and its successors, oldest first. Trust never extends to earlier keys.
     ///
     /// # Errors
-    /// An endorsement on the way is forged.
+    /// Fails if an endorsement by one of these keys has an invalid signature.
     pub fn follow(&self, trusted: &VerifierKey) -> Result<Vec<VerifierKey>, Error> {
         let mut keys = vec![trusted.clone()];
         for endorsement in &self.0 {

@@ -1,4 +1,4 @@
-//! The formats against published vectors, their definitions, and corrupted input.
+//! Tests the formats against published test vectors, their specifications, and corrupted input.
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
@@ -203,7 +203,7 @@ fn a_tiler_that_is_resumed_from_its_files_keeps_the_root_and_writes_each_tile_on
     assert!(tiler.push(&vec![0; 65_536]).is_err());
 }
 
-/// Whatever is accepted is written back as an equal value.
+/// Parses `text` and, on success, asserts that formatting and reparsing yields an equal value.
 fn round_trip<T: FromStr<Err = Error> + Display + PartialEq + Debug>(text: &str) -> Option<T> {
     let value: T = text.parse().ok()?;
     assert_eq!(value.to_string().parse::<T>().as_ref(), Ok(&value));

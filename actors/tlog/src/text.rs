@@ -1,4 +1,4 @@
-//! The fields that the text formats share.
+//! Encoding and parsing helpers shared by the text formats.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -21,12 +21,12 @@ pub(crate) fn hash(text: &str) -> Option<Digest> {
     decode(text)?.try_into().ok().map(Digest)
 }
 
-/// A decimal number without sign or leading zeros.
+/// Parses a decimal number without a sign or leading zeros.
 pub(crate) fn number(text: &str) -> Option<u64> {
     text.parse().ok().filter(|number: &u64| number.to_string() == text)
 }
 
-/// One base64 hash on each line.
+/// Parses one base64 hash per line. `format_name` is used in error messages.
 pub(crate) fn hashes<'a>(what: &'static str, lines: impl Iterator<Item = &'a str>) -> Result<Vec<Digest>, Error> {
     let parse = |(at, line): (usize, &str)| match at < HASHES_MAX {
         true => hash(line).ok_or_else(|| Error::malformed(what, format!("hash {} is not 32 bytes in base64", at + 1))),

@@ -5,22 +5,23 @@ use portcullis_domain::merkle::{leaf_hash, node_hash, root_of};
 
 use crate::error::Error;
 
-/// Hashes in a full tile, and entries in a full bundle.
+/// The number of hashes in a full tile, and of entries in a full bundle.
 pub const WIDTH: u64 = 256;
 const HEIGHT: u32 = 8;
 
-/// One file.
+/// Identifies a tile or an entry bundle, each of which is one file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Tile {
-    /// The level of its hashes; none for an entry bundle.
+    /// The tile level, or `None` for an entry bundle.
     pub level: Option<u8>,
-    /// Its position in the level.
+    /// The position within the level.
     pub index: u64,
-    /// How many hashes or entries it has, 1 to 256.
+    /// The number of hashes or entries, from 1 to 256.
     pub width: u64,
 }
 
-/// The right edge of a growing log, from which new tiles follow. Its memory does not grow with the log.
+/// Builds tiles incrementally as entries are appended. Holds only the partial tiles at the right edge of the tree, so
+/// memory use is bounded.
 #[derive(Debug, Clone, Default)]
 pub struct Tiler {
     size: u64,
@@ -31,7 +32,7 @@ pub struct Tiler {
 }
 
 impl Tile {
-    /// Such as `tile/0/x001/x234/067.p/8` or `tile/entries/000`.
+    /// Returns the file path, such as `tile/0/x001/x234/067.p/8` or `tile/entries/000`.
     pub fn path(&self) -> String {
         let level = self
             .level
@@ -47,7 +48,7 @@ impl Tile {
         }
     }
 
-    /// The partial tiles and the partial bundle of a log of this size.
+    /// Returns the partial bundle and the partial tiles of a log with `size` entries.
     pub fn partial(size: u64) -> Vec<Self> {
         let levels = std::iter::once(None).chain((0..8).map(Some));
         let tiles = levels.map(|level: Option<u8>| {
@@ -62,10 +63,10 @@ impl Tile {
     }
 }
 
-/// The entries of a bundle, each of which follows its length as a big-endian u16.
+/// Splits a bundle into its entries. Each entry is prefixed with its length as a big-endian u16.
 ///
 /// # Errors
-/// The bundle ends inside an entry, or has more than 256.
+/// Fails if the bundle is truncated or has more than 256 entries.
 pub fn bundle_entries(mut bundle: &[u8]) -> Result<Vec<&[u8]>, Error> {
     let mut entries = Vec::new();
     while !bundle.is_empty() {
@@ -85,11 +86,11 @@ fn bytes_of(hashes: &[Digest]) -> Vec<u8> {
 }
 
 impl Tiler {
-    /// Continues a log of `size` entries from the contents of its [partial tiles](Tile::partial), in that order. Compare
-    /// [`Self::root`] with the checkpoint afterwards.
+    /// Resumes a log of `size` entries from the contents of its [partial tiles](Tile::partial), given in the order of
+    /// that list. The caller should then compare [`Self::root`] with the checkpoint.
     ///
     /// # Errors
-    /// A tile has the wrong length, or the bundle does not match its tile.
+    /// Fails if a tile is missing or has the wrong length, or if the bundle does not match its tile.
     pub fn resume(size: u64, contents: &[Vec<u8>]) -> Result<Self, Error> {
         let mut tiler = Self {
             size,
@@ -121,15 +122,15 @@ impl Tiler {
         }
     }
 
-    /// The number of entries.
+    /// Returns the number of entries.
     pub fn size(&self) -> u64 {
         self.size
     }
 
-    /// Appends an entry, and returns the files that it fills.
+    /// Appends an entry. Returns any tiles and bundle that are now full, with their contents.
     ///
     /// # Errors
-    /// The entry is longer than 65,535 bytes.
+    /// Fails if the entry is longer than 65,535 bytes.
     pub fn push(&mut self, entry: &[u8]) -> Result<Vec<(Tile, Vec<u8>)>, Error> {
         let length =
             u16::try_from(entry.len()).map_err(|_| Error::malformed("entry", "it is longer than 65,535 bytes"))?;
@@ -161,7 +162,7 @@ impl Tiler {
         Ok(full)
     }
 
-    /// The partial files at the present size.
+    /// Returns the current partial bundle and tiles, with their contents.
     pub fn partial(&self) -> Vec<(Tile, Vec<u8>)> {
         let content = |tile: Tile| match tile.level {
             None => (tile, self.entries.clone()),
@@ -170,9 +171,9 @@ impl Tiler {
         Tile::partial(self.size).into_iter().map(content).collect()
     }
 
-    /// The Merkle root at the present size.
+    /// Returns the current Merkle root.
     pub fn root(&self) -> Digest {
-        // The perfect subtrees, from the smallest at the right edge to the largest.
+        // Combine the roots of the perfect subtrees, from the smallest (rightmost) to the largest.
         let mut root = None;
         for level in &self.levels {
             let mut rest = &level[..];

@@ -1,40 +1,41 @@
-//! Whose signatures make a checkpoint trusted.
+//! Verifies checkpoint signatures against trusted log and witness keys.
 
 use crate::checkpoint::SignedCheckpoint;
 use crate::error::Error;
 use crate::key::VerifierKey;
 use crate::rotation::KeyChain;
 
-/// The keys that a verifier obtained independently of what it verifies.
+/// A verifier's trusted keys, obtained independently of the data being verified.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Trust {
-    /// Keys of the log. One of them, or a successor, must have signed.
+    /// The trusted log keys. A checkpoint must be signed by one of them, or by a successor.
     pub keys: Vec<VerifierKey>,
-    /// Keys of witnesses.
+    /// The trusted witness keys.
     pub witnesses: Vec<VerifierKey>,
-    /// How many of them must have cosigned; all by default.
+    /// The number of witnesses that must have cosigned. Defaults to all.
     pub quorum: Option<usize>,
 }
 
-/// Who vouches for a checkpoint.
+/// The verified signers of a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verified {
-    /// The log's key that signed.
+    /// The log key that signed the checkpoint.
     pub key: VerifierKey,
     /// The trusted witnesses that cosigned, with the time in Unix seconds.
     pub cosignatures: Vec<(VerifierKey, u64)>,
 }
 
 impl Trust {
-    /// Checks the signatures of a checkpoint. Those of unknown keys are ignored.
+    /// Verifies the signatures of a checkpoint. Signatures from unknown keys are ignored.
     ///
     /// # Errors
-    /// No trusted key of that origin has signed (always so without keys), a signature is invalid, or cosignatures are missing.
+    /// Fails if no trusted key for the checkpoint's origin has signed it, a signature is invalid, or there are too few
+    /// cosignatures. Always fails if `keys` is empty.
     pub fn verify(&self, signed: &SignedCheckpoint, chain: &KeyChain) -> Result<Verified, Error> {
         let key = self.signer(signed, chain)?;
         let (mut cosignatures, mut missing) = (Vec::<(VerifierKey, u64)>::new(), Vec::new());
         for witness in &self.witnesses {
-            // A key that is listed twice is one witness.
+            // Count a duplicated witness key only once.
             if cosignatures.iter().any(|(seen, _)| seen.public() == witness.public()) {
                 continue;
             }

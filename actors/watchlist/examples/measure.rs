@@ -4,7 +4,8 @@
 //!   and hit rates and timings on standard error.
 //! - `measure goods QUERIES LIST...` does the same for goods descriptions.
 //! - `measure verify QUERIES LIST...` also compares a sample of the names with an exhaustive search.
-//! - `measure recall LIST` declares the primary name of each entry in several ways, and counts how often that entry is a hit.
+//! - `measure recall LIST` queries several variants of each entry's primary name, and counts how often the entry is
+//!   found.
 //! - `measure curve QUERIES LIST...` gives the hit rate and the recall by threshold, like `portcullis evaluate names --list`.
 //! - `measure pairs FILE` scores labelled pairs: all of them, and each half of the split by row hash.
 
@@ -18,9 +19,9 @@ use portcullis_watchlist::{
 };
 use sha2::{Digest as _, Sha256};
 
-/// The number of queries that are also compared with every listed name.
+/// The maximum number of queries checked against an exhaustive search.
 const VERIFIED: usize = 300;
-/// Above this many comparisons, fewer queries are.
+/// The budget of name comparisons for the exhaustive search. Large lists get fewer verified queries to stay within it.
 const COMPARISONS: usize = 1_000_000;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -85,7 +86,7 @@ fn recall(path: &str) -> Result<(), Box<dyn Error>> {
         ("cut at 35 characters", |name| name.chars().take(35).collect()),
     ];
     for (title, form) in forms {
-        // By half: names that the form changes, and those of them that are found.
+        // `[names changed, names found]` for the development half and the held-out half.
         let mut counts = [[0_u32; 2]; 2];
         for entry in &index.lists()[0].entries {
             let (name, declared) = (entry.caption(), form(entry.caption()));
@@ -103,7 +104,7 @@ fn recall(path: &str) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Resident and peak memory, where the kernel reports them.
+/// Returns the resident and peak memory usage, if the kernel reports them.
 fn memory() -> String {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let lines = status

@@ -1,4 +1,4 @@
-//! Hit rate and recall by threshold, from which a port chooses a list's threshold.
+//! Computes hit rate and recall by threshold, to help a port choose the threshold for a list.
 
 use serde::Serialize;
 
@@ -8,31 +8,32 @@ use crate::list::MAX_FILE_BYTES;
 use crate::read::{check_limit, decode};
 
 const THRESHOLDS: [u8; 9] = [50, 55, 60, 65, 70, 75, 80, 90, 100];
-/// The most listed names that are declared in each form.
+/// The maximum number of listed names sampled for each recall measurement.
 const SAMPLE: usize = 1_000;
 
-/// The result of [`threshold_curve`] at one threshold. A recall is absent if its form changes no listed name.
+/// The result of [`threshold_curve`] at one threshold. A recall is `None` if its transformation changes no listed name.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct CurvePoint {
     /// The lowest score that counts as a hit.
     pub threshold: u8,
-    /// The port's names with a hit, per 1,000.
+    /// The number of declared names with a hit, per 1,000.
     pub hits_per_1000: f64,
     /// The share of listed names that are found when wrapped over lines of 35 characters.
     pub recall_wrapped: Option<f64>,
-    /// The same with one letter missing from the longest word.
+    /// The recall when one letter is missing from the longest word.
     pub recall_misspelt: Option<f64>,
-    /// The same with "Trading" added.
+    /// The recall when "Trading" is appended.
     pub recall_extra_word: Option<f64>,
-    /// The same inside a sentence.
+    /// The recall when the name is embedded in a sentence.
     pub recall_in_sentence: Option<f64>,
 }
 
-/// Screens a text file with one declared name on each line, and variants of an even sample of the listed names.
+/// Measures the hit rate on `names`, a text file with one declared name per line, and the recall on variants of an
+/// evenly spaced sample of the listed names.
 ///
 /// # Errors
-/// The file has no names, is too large, is not text, or has a line that is too long.
+/// Fails if the file has no names, is too large, is not text, or has a line that is too long.
 pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, ListError> {
     check_limit(names.len(), MAX_FILE_BYTES, "bytes")?;
     let text = decode(names, &mut Vec::new())?;
@@ -71,7 +72,7 @@ pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, L
     Ok(points.into())
 }
 
-/// The score of each sampled entry when its primary name is declared in this form; 0 for a miss.
+/// Returns the score of each sampled entry when queried with its transformed primary name, or 0 for a miss.
 fn own_scores(index: &Index, form: fn(&str) -> String) -> Vec<u8> {
     let entries = index.lists().iter().flat_map(|list| &list.entries);
     let changed =

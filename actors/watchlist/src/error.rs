@@ -1,10 +1,10 @@
-//! Errors of the readers and of queries.
+//! Errors from parsing and querying watch lists.
 
 use portcullis_documents::xml::XmlError;
 use portcullis_domain::text_file::NotText;
 use thiserror::Error;
 
-/// Why a file cannot be read.
+/// An error from parsing a watch list file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ListError {
     /// The file has no content, or a header and no rows.
@@ -26,15 +26,15 @@ pub enum ListError {
         "the file is not a supported watch list: {0}; use an OFAC, UN, EU, UK, US Consolidated Screening List or OpenSanctions file, or a CSV or xlsx table with a Name, Vessel, IMO or Container column"
     )]
     Unsupported(String),
-    /// The file is another of a publisher's files than the one that is read.
+    /// The file comes from a known publisher, but is not the one to import.
     #[error("this is {file}; {advice}")]
     OtherFile {
-        /// What the file is.
+        /// A description of the file.
         file: &'static str,
-        /// What to import instead.
+        /// Advice on which file to import instead.
         advice: &'static str,
     },
-    /// Listed names would not be screened.
+    /// The file has names in unrecognised columns, which would not be screened.
     #[error(
         "{0}; give columns of names the header Name or Aliases, and remove the others or give them the header Comment"
     )]
@@ -42,7 +42,7 @@ pub enum ListError {
     /// A row of a table is invalid.
     #[error("line {line}: {problem}")]
     Row {
-        /// Line or row number, from 1.
+        /// The 1-based line or row number.
         line: u64,
         /// The problem and its remedy.
         problem: String,
@@ -88,7 +88,7 @@ pub struct FileError {
     pub error: ListError,
 }
 
-/// Why a name or identifier cannot be checked. An unusable query is never reported as "no hits".
+/// An invalid name or identifier query. An invalid query is never reported as "no hits".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum QueryError {
     /// Nothing is left after normalisation.

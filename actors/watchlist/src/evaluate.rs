@@ -42,7 +42,7 @@ pub struct PairsReport {
 /// (the kind of the listed entry).
 ///
 /// # Errors
-/// The file is empty or truncated, lacks a column, or has a label other than true/false, yes/no or 1/0.
+/// Fails if the file is empty or truncated, lacks a column, or has a label other than true/false, yes/no or 1/0.
 pub fn evaluate_pairs(bytes: &[u8], threshold: u8) -> Result<PairsReport, ListError> {
     check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
     let text = decode(bytes, &mut Vec::new())?;

@@ -1,12 +1,13 @@
-//! The fields of a document that are screened, and which listed numbers count as a hit in each.
+//! The screened fields of a document, and the kinds of listed identifiers that each can match.
 
 use portcullis_domain::manifest::PartyRole;
 
 use crate::list::{Identifier, IdentifierKind};
 
-/// A party's number with fewer digits is probably its sender's own customer number.
+/// A numeric party identifier shorter than this is probably the sender's internal customer number.
 const OFFICIAL_DIGITS: usize = 9;
-/// The fewest digits of a party's number that count on a port's own list, which has few numbers.
+/// The minimum length of a numeric party identifier for a match on a port's local list. Local lists have few
+/// identifiers, so chance matches are rarer.
 pub const LOCAL_DIGITS: usize = 7;
 
 /// A field of a declaration that is screened.
@@ -26,12 +27,12 @@ pub enum Field {
     VesselName,
     /// A goods description.
     Goods,
-    /// A number anywhere in a document.
+    /// An identifier anywhere in a document.
     Mention,
 }
 
 impl Field {
-    /// The word in the record of a hit.
+    /// Returns the field name that is recorded with a hit.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Party(PartyRole::Importer) => "importer",
@@ -58,7 +59,8 @@ impl Field {
         }
     }
 
-    /// Whether a value of this field can be a number of that scheme. Short numbers are equal by chance in unrelated schemes.
+    /// Returns whether `value` in this field can be an identifier of the same kind as `listed`. This filters out short
+    /// numbers from unrelated schemes that are equal by chance.
     pub fn can_hold(self, value: &str, listed: &Identifier, is_local: bool) -> bool {
         let general = is_local && listed.kind == IdentifierKind::Other;
         let is_short = |least| value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < least;

@@ -19,18 +19,18 @@ use crate::matching::spelling::hash;
 use crate::matching::vessel::{is_same_name, vessel_names};
 use crate::read::cell_numbers::numbers;
 
-/// A local list with fewer entries has few chance matches, so they keep their scores.
+/// Local lists below this size produce few chance matches, so the chance penalty does not apply to them.
 const LONG_LIST: usize = 1_000;
-/// A shorter number inside a text may be a postcode, a quantity or a tax office's code.
+/// A shorter number in free text could be a postcode, a quantity or a tax office code.
 const LEAST_IN_TEXT: usize = 10;
-/// Low enough to find a listed vessel whose prefix counts as an extra word.
+/// The score threshold for vessel candidates. Low enough to find a listed vessel whose prefix counts as an extra word.
 const VESSEL_CANDIDATE_SCORE: u8 = 50;
 
 /// The part of an entry that matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MatchedOn {
-    /// An identifier, exactly.
+    /// An identifier, matched exactly.
     Identifier,
     /// The primary name.
     Name,
@@ -53,7 +53,7 @@ pub struct Hit<'i> {
     pub matched_on: MatchedOn,
     /// The listed name or identifier that matched best.
     pub matched: &'i str,
-    /// 1 to 100. An identifier always scores 100.
+    /// The match score, from 1 to 100. An identifier always scores 100.
     pub score: u8,
     /// An explanation for the reviewing officer.
     pub reason: String,
@@ -73,10 +73,10 @@ struct Location {
 #[derive(Debug, Default)]
 pub struct Index {
     lists: Vec<Watchlist>,
-    /// Of each name, by its number in `names`.
+    /// The location of each name, indexed by its id in `names`.
     locations: Vec<Location>,
     names: Names,
-    /// Sorted by the hash of the value.
+    /// The hash and location of each identifier, sorted by hash.
     identifiers: Vec<(u32, Location)>,
 }
 
@@ -109,16 +109,16 @@ impl Index {
         }
     }
 
-    /// The indexed lists, in the order given.
+    /// Returns the indexed lists, in their original order.
     pub fn lists(&self) -> &[Watchlist] {
         &self.lists
     }
 
-    /// The entries that have this identifier after [`normalize_identifier`], in list order. It may be of any kind, unless the query
-    /// calls it an IMO number.
+    /// Returns the entries that have this identifier after [`normalize_identifier`], in list order. Identifiers of any
+    /// kind match, except that a query labelled as an IMO number never matches a passport or tax number.
     ///
     /// # Errors
-    /// The identifier is empty or too long.
+    /// Fails if the identifier is empty or too long.
     pub fn check_identifier(&self, identifier: &str) -> Result<Vec<Hit<'_>>, QueryError> {
         check_query(identifier)?;
         let value = normalize_identifier(identifier);
@@ -136,7 +136,8 @@ impl Index {
         Ok(hits.collect())
     }
 
-    /// The entries with an identifier that stands inside a text, such as an address. It needs 10 characters, such as `IMO 9000003`.
+    /// Returns the entries whose identifier appears in free text, such as an address. The identifier must be written
+    /// with at least 10 letters or digits, as in `IMO 9000003`.
     pub fn check_identifiers_in(&self, text: &str) -> Vec<Hit<'_>> {
         if self.identifiers.is_empty() || !text.contains(char::is_numeric) {
             return Vec::new();
@@ -156,37 +157,39 @@ impl Index {
         )
     }
 
-    /// The entries with a name that scores at least `threshold` against the text or a part of it: one hit per entry, best first,
-    /// ties in list order.
+    /// Returns the entries with a name that scores at least `threshold` against all or part of `name`. There is one hit
+    /// per entry, best first, with ties in list order.
     ///
     /// # Errors
-    /// The name is empty or too long.
+    /// Fails if the name is empty or too long.
     pub fn check_name(&self, name: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
         self.check_party(name, &[], threshold)
     }
 
-    /// The same, with the party's address, country code and numbers. A match that may be chance keeps its score if the entry has
-    /// one of these countries or numbers. They never lower a score.
+    /// Like `check_name`, but also takes the party's address, country code and identifiers as `details`. A likely
+    /// chance match is not penalised if the entry shares a country or identifier with the party. Details never lower a
+    /// score.
     ///
     /// # Errors
-    /// The name is empty or too long.
+    /// Fails if the name is empty or too long.
     pub fn check_party(&self, name: &str, details: &[&str], threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
         Ok(self.search(&parse_query(name)?, &[&[name], details].concat(), threshold))
     }
 
-    /// The same for a text that is not expected to name anybody, such as a goods description. A name has to be complete and
-    /// distinctive, or follow a phrase such as "notify". Vessels and aircraft are left out.
+    /// Like `check_name`, but for text that is not expected to contain a name, such as a goods description. A name must
+    /// be complete and distinctive, or follow a phrase such as "notify". Vessels and aircraft are excluded.
     ///
     /// # Errors
-    /// The text is empty or too long.
+    /// Fails if the text is empty or too long.
     pub fn check_prose(&self, text: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
         Ok(self.search(&parse_query(text)?.into_prose(), &[text], threshold))
     }
 
-    /// The vessels with exactly one of the [`vessel_names`] of a text. Similar names are no hits, because fleets are named in series.
+    /// Returns the vessels whose name equals any of the [`vessel_names`] in `text`. Merely similar names do not match,
+    /// because ships in a fleet have similar names.
     ///
     /// # Errors
-    /// The text is empty or too long.
+    /// Fails if the text is empty or too long.
     pub fn check_vessel(&self, text: &str) -> Result<Vec<Hit<'_>>, QueryError> {
         check_query(text)?;
         let mut hits: Vec<Hit<'_>> = Vec::new();
@@ -230,7 +233,7 @@ impl Index {
     /// Returns the same hits as [`Self::check_name`] by comparing with every name. Use it to verify the index.
     ///
     /// # Errors
-    /// The name is empty or too long.
+    /// Fails if the name is empty or too long.
     pub fn check_name_exhaustively(&self, name: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
         Ok(self.score(
             &parse_query(name)?,

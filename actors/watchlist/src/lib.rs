@@ -1,4 +1,6 @@
-//! Watch lists: readers for sanctions lists and local lists, and matching of names and identifiers against them.
+//! Watch list screening: parses sanctions lists and local lists, and matches names and identifiers against them.
+//!
+//! Start with `read_list`, which parses a file into a `Watchlist`, and `Index`, which answers queries.
 //!
 //! The crate does no I/O and uses no clock or randomness. Scores are integers, so the same list, query and
 //! [`MATCHER_VERSION`] give the same hits on every platform. The user manual is `docs/watchlists.md`.

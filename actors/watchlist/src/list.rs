@@ -4,21 +4,21 @@ use std::fmt;
 
 use serde::Serialize;
 
-/// The largest file, and the largest unpacked workbook, in bytes.
+/// The maximum size of a file or an uncompressed workbook, in bytes.
 pub const MAX_FILE_BYTES: usize = 128 << 20;
-/// The most files of one list in a cluster.
+/// The maximum number of files in one list stored in a cluster.
 pub const MAX_FILES: usize = 16;
-/// The most bytes of those files together. With their names they fit a record of 128 MiB.
+/// The maximum total size of one list's files, in bytes. Leaves room for the file names within a 128 MiB record.
 pub const MAX_IMPORT_BYTES: usize = 127 << 20;
-/// The most entries in one list.
+/// The maximum number of entries in one list.
 pub const MAX_ENTRIES: usize = 500_000;
-/// The longest name or query, in characters.
+/// The maximum length of a name or query, in characters.
 pub const MAX_NAME_CHARS: usize = 1_000;
-/// A new version may lose this share of its entries, names or identifiers before it is suspicious.
+/// A new list version is suspicious if it loses more than this percentage of its entries, names or identifiers.
 pub const MAX_SHRINK_PERCENT: usize = 10;
-/// The most addresses, and the most countries, that are kept of an entry.
+/// The maximum number of addresses stored per entry. The same limit applies to countries.
 const MAX_DETAILS: usize = 10;
-/// The end of each warning that [`Watchlist::truncation_warning`] reports.
+/// The suffix by which [`Watchlist::truncation_warning`] recognises a truncation warning.
 pub(crate) const MAY_BE_TRUNCATED: &str = "may be truncated";
 
 /// One version of a watch list.
@@ -39,17 +39,17 @@ pub struct Watchlist {
 }
 
 impl Watchlist {
-    /// The number of names, including aliases.
+    /// Returns the number of names, including aliases.
     pub fn name_count(&self) -> usize {
         self.entries.iter().map(|entry| entry.names.len()).sum()
     }
 
-    /// The number of identifiers.
+    /// Returns the number of identifiers.
     pub fn identifier_count(&self) -> usize {
         self.entries.iter().map(|entry| entry.identifiers.len()).sum()
     }
 
-    /// The warning that a file may be truncated although it could be read, if there is one.
+    /// Returns the warning, if any, that a successfully parsed file may be truncated.
     pub fn truncation_warning(&self) -> Option<&str> {
         let mut warnings = self.warnings.iter().map(String::as_str);
         warnings.find(|warning| warning.ends_with(MAY_BE_TRUNCATED))
@@ -117,12 +117,12 @@ pub struct Entry {
     pub programmes: Vec<String>,
     /// Up to 10 addresses, for the reviewing officer. They are not matched.
     pub addresses: Vec<String>,
-    /// Up to 10 countries of its addresses, nationalities or flags, as the list writes them.
+    /// Up to 10 countries from the entry's addresses, nationalities or flags, as spelt in the list.
     pub countries: Vec<String>,
 }
 
 impl Entry {
-    /// The primary name, or the first identifier of an entry without names.
+    /// Returns the primary name, or the first identifier if the entry has no name.
     pub fn caption(&self) -> &str {
         let name = self.names.first().map(|name| &name.text);
         name.or(self.identifiers.first().map(|id| &id.value))
@@ -164,7 +164,7 @@ impl Entry {
     /// Frees spare capacity, which is most of a small entry's memory.
     pub(crate) fn shrink(&mut self) {
         fn exact<T>(items: &mut Vec<T>) {
-            // An allocator may keep a block that shrinks in place.
+            // Reallocate, because shrinking in place may not release any memory.
             if items.capacity() > items.len() {
                 let mut moved = Vec::with_capacity(items.len());
                 moved.append(items);
@@ -211,7 +211,7 @@ pub enum EntryKind {
     Person,
     /// A company or other organisation.
     Organisation,
-    /// A person or organisation; the list does not say which.
+    /// A person or organisation, when the list does not distinguish them.
     Party,
     /// A ship.
     Vessel,
@@ -325,21 +325,21 @@ pub fn normalize_identifier(text: &str) -> String {
     }
 }
 
-/// Whether a normalised value has the shape of an IMO number.
+/// Returns whether a normalised value has the format of an IMO number.
 pub(crate) fn is_imo_number(value: &str) -> bool {
     value.len() == 7 && value.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Whether a normalised value has the shape of a container number.
+/// Returns whether a normalised value has the format of a container number.
 pub(crate) fn is_container_number(value: &str) -> bool {
     let parts = value.split_at_checked(4);
     parts.is_some_and(|(owner, serial)| owner.bytes().all(|byte| byte.is_ascii_uppercase()) && is_imo_number(serial))
 }
 
-/// A suspicious loss between two versions of a list.
+/// A suspicious decrease in size between two versions of a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Shrinkage {
-    /// `entries`, `names` or `identifiers`.
+    /// The counted item: `entries`, `names` or `identifiers`.
     pub what: &'static str,
     /// The count in the old version.
     pub old: usize,
@@ -348,7 +348,7 @@ pub struct Shrinkage {
 }
 
 impl Shrinkage {
-    /// The loss between two counts, if it is over [`MAX_SHRINK_PERCENT`] %.
+    /// Returns `Some` if the count dropped by more than [`MAX_SHRINK_PERCENT`] %.
     pub fn between(what: &'static str, old: usize, new: usize) -> Option<Self> {
         (old.saturating_sub(new) * 100 > old * MAX_SHRINK_PERCENT).then_some(Self { what, old, new })
     }
@@ -366,9 +366,9 @@ impl fmt::Display for Shrinkage {
 
 /// Reports a new version that has over [`MAX_SHRINK_PERCENT`] % fewer entries, names or identifiers than the old one.
 ///
-/// This catches what a reader cannot: a CSV file cut between two rows, a missing alias file, or a renamed column.
-/// A version may consist of several files. Each format that both versions have is also compared alone, so that a large file does
-/// not hide the loss in a small one.
+/// This catches problems that a parser cannot detect: a CSV file truncated at a row boundary, a missing alias file, or
+/// a renamed column. A version may consist of several files. Each format present in both versions is also compared
+/// separately, so that a large file does not mask losses in a small one.
 pub fn suspicious_shrinkage(old: &[Watchlist], new: &[Watchlist]) -> Option<Shrinkage> {
     let shared = new.iter().map(|list| list.format);
     let shared = shared.filter(|format| old.iter().any(|list| list.format == *format));

@@ -1,11 +1,11 @@
-//! Estimates of memory, so that a list that does not fit is refused before it is allocated. They err on the high side.
+//! Conservative estimates of memory use, so that an oversized list is rejected before it is loaded.
 
 use std::io::Cursor;
 
 use crate::list::{MAX_ENTRIES, MAX_FILE_BYTES, Watchlist};
 use crate::read::is_xml;
 
-/// The most memory that reading a file takes, in bytes: the resulting list included, the file itself not.
+/// Estimates the peak memory needed to parse `file`, in bytes. Includes the resulting list, but not the file itself.
 pub fn memory_to_read(file: &[u8]) -> u64 {
     let count = |wanted: &[u8]| file.iter().filter(|byte| wanted.contains(byte)).count() as u64;
     let size = file.len() as u64;
@@ -25,7 +25,7 @@ pub fn memory_to_read(file: &[u8]) -> u64 {
     }
 }
 
-/// The most memory that [`Index::new`](crate::Index::new) takes besides these lists, in bytes.
+/// Estimates the peak memory that [`Index::new`](crate::Index::new) needs in addition to `lists`, in bytes.
 pub fn memory_to_index(lists: &[Watchlist]) -> u64 {
     let entries = lists.iter().flat_map(|list| &list.entries);
     let sizes = entries.map(|entry| {

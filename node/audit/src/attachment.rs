@@ -1,4 +1,4 @@
-//! The files that log entries name by their digest.
+//! Attachments of an audit pack: the files that log entries reference by digest.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
@@ -7,12 +7,12 @@ use serde::Serialize;
 
 use crate::layout::Manifest;
 
-/// Every extension that [`extension`] gives.
+/// All values that [`extension`] can return.
 pub(crate) const EXTENSIONS: [&str; 5] = ["bin", "txt", "jpg", "png", "webp"];
 pub(crate) const SALT: &str = "salt";
 pub(crate) const OMITTED: &str = "omitted";
 
-/// What a file holds.
+/// The kind of content in an attachment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -30,7 +30,7 @@ impl Kind {
     /// All kinds.
     pub const ALL: [Self; 4] = [Self::Documents, Self::Readings, Self::Models, Self::Personal];
 
-    /// Its directory in a pack.
+    /// Returns the pack directory for this kind.
     pub fn directory(self) -> &'static str {
         match self {
             Self::Documents => "documents",
@@ -40,7 +40,7 @@ impl Kind {
         }
     }
 
-    /// Its name for people, in the plural.
+    /// Returns a human-readable plural name.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Documents => "original documents",
@@ -50,7 +50,7 @@ impl Kind {
         }
     }
 
-    /// Whether a pack is meant to have files of this kind.
+    /// Returns whether a pack with this manifest should contain files of this kind.
     pub fn is_in(self, manifest: &Manifest) -> bool {
         match self {
             Self::Documents | Self::Personal => manifest.personal_data,
@@ -60,19 +60,19 @@ impl Kind {
     }
 }
 
-/// Why a pack lacks a file.
+/// The reason why an attachment is missing from a pack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Omission {
-    /// The exporter left out all files of its kind.
+    /// The export excluded all files of this kind.
     LeftOut,
     /// Personal data was erased.
     Erased,
-    /// No node has it.
+    /// No node stores the file.
     Unavailable,
-    /// The retention rules deleted it.
+    /// The file was deleted under the retention rules.
     Deleted,
-    /// It names other containers than that of the case.
+    /// The file was withheld because it mentions containers outside the case.
     Shared,
 }
 
@@ -85,7 +85,7 @@ impl Omission {
         Self::Shared,
     ];
 
-    /// The content of an `.omitted` file.
+    /// Returns the text that is written to the `.omitted` file.
     pub fn describe(self) -> &'static str {
         match self {
             Self::LeftOut => "left out of this export",
@@ -102,17 +102,17 @@ impl Omission {
     }
 }
 
-/// A file that an entry names.
+/// A file referenced by a log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Attachment {
-    /// What it holds.
+    /// The kind of content.
     pub kind: Kind,
     /// SHA-256 of the file; for [`Kind::Personal`], of the salt and the file.
     pub digest: Digest,
 }
 
 impl Attachment {
-    /// The files that an event names, each once.
+    /// Returns the attachments that `event` references, without duplicates.
     pub fn of(event: &Event) -> Vec<Self> {
         let mut all = Vec::new();
         let mut add = |kind, digest| all.push(Self { kind, digest });
@@ -153,7 +153,7 @@ impl Attachment {
                     add(Kind::Personal, record);
                 }
             }
-            // The records of other events are keys, watch lists and notes on rules.
+            // The personal records of other events are keys, watch lists and notes on rules, which are not attachments.
             _ => {}
         }
         all.sort_unstable();
@@ -161,13 +161,13 @@ impl Attachment {
         all
     }
 
-    /// Its path in a pack.
+    /// Returns the attachment's path within a pack.
     pub(crate) fn file(self, extension: &str) -> String {
         format!("{}/{}.{extension}", self.kind.directory(), self.digest)
     }
 }
 
-/// An extension under which a viewer opens the content without running it.
+/// Returns a file extension with which a viewer displays `content` rather than executing it.
 pub(crate) fn extension(content: &[u8]) -> &'static str {
     let is_text = || !content.contains(&0) && std::str::from_utf8(content).is_ok();
     match photo_format(content) {

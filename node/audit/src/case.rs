@@ -1,4 +1,5 @@
-//! Verifying one case: each entry by its inclusion proof, and the decisions from these entries alone.
+//! Verifies the audit pack of one case: checks each entry's inclusion proof, and rederives the decisions from those
+//! entries alone.
 
 use std::sync::Arc;
 
@@ -20,21 +21,21 @@ use crate::layout::{leaf_file, receipt_file};
 use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
-/// The most bytes of all entries of a case.
+/// The maximum total size of a case's log entries, in bytes.
 const ENTRY_BYTES_MAX: usize = 64 << 20;
-/// So many names of a directory are compared with the entries.
+/// The maximum number of files per directory that are checked for a referencing entry.
 const LISTED_MAX: usize = 100_000;
 
-/// A case, as its verified entries tell it.
+/// A case reconstructed from its verified log entries.
 #[derive(Debug, Clone)]
 pub struct Case {
-    /// Its state after the last entry.
+    /// The inspection state after the last entry.
     pub inspection: Inspection,
-    /// The policy of its conclusion, or else of its selection.
+    /// The policy used for the conclusion or, if there is no conclusion, for the selection.
     pub policy: Option<Arc<Policy>>,
-    /// Its own entries.
+    /// The log entries about this case, in order.
     pub course: Vec<(EntryNo, Leaf)>,
-    /// The entries of its configuration.
+    /// The configuration entries that the case depends on.
     pub configuration: Vec<(EntryNo, Leaf)>,
 }
 
@@ -51,7 +52,7 @@ pub(crate) fn verify(
         files.retain(|file| !checker.names(kind, file));
         if let Some(first) = files.iter().min() {
             report.not_checked.push(format!(
-                "Files that no entry names, which are no evidence: {}, such as {}/{first}.",
+                "Unreferenced files, which are not evidence: {}, such as {}/{first}.",
                 files.len(),
                 kind.directory()
             ));

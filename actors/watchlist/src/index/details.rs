@@ -1,10 +1,11 @@
-//! Compares a party's country and numbers with those of an entry. Agreement supports a name match. Disagreement never counts
-//! against one, because a listed party can declare any address.
+//! Compares a party's countries and identifiers with those of a list entry. A shared detail supports a name match. A
+//! mismatch never lowers the score, because a listed party can declare any address.
 
 use crate::list::{Entry, normalize_identifier};
 use crate::read::cell_numbers::numbers;
 
-/// The ISO 3166-1 code of each country that is frequent on sanctions lists, with the words of its names there.
+/// Countries that are frequent on sanctions lists. Each item is an ISO 3166-1 code, followed by the words that identify
+/// one spelling of the country's name.
 const COUNTRIES: &str = "AE emirates,AE uae,AF afghanistan,AM armenia,AR argentina,AT austria,AU australia,AZ azerbaijan,BA bosnia,\
     BD bangladesh,BE belgium,BG bulgaria,BR brazil,BY belarus,CA canada,CD congo,CF central african,CG congo,CH switzerland,CN china,\
     CO colombia,CU cuba,CY cyprus,CZ czech,CZ czechia,DE germany,DO dominican,DZ algeria,EE estonia,EG egypt,ES spain,FI finland,\
@@ -18,7 +19,7 @@ const COUNTRIES: &str = "AE emirates,AE uae,AF afghanistan,AM armenia,AR argenti
     US united states,US usa,UZ uzbekistan,VE venezuela,VG virgin british,VN vietnam,VN viet nam,XK kosovo,YE yemen,ZA south africa,\
     ZW zimbabwe";
 
-/// The countries and numbers in the declared details of a party.
+/// The country codes and identifiers found in a party's declared details.
 pub(super) struct Details {
     countries: Vec<String>,
     numbers: Vec<String>,
@@ -32,7 +33,7 @@ impl Details {
         }
     }
 
-    /// The detail that the entry has too.
+    /// Returns a description of an identifier or country that `entry` shares with the party, if any.
     pub(super) fn shared_with(&self, entry: &Entry) -> Option<String> {
         if let Some(number) = entry.identifiers.iter().find(|one| self.numbers.contains(&one.value)) {
             return Some(number.to_string());
@@ -45,7 +46,7 @@ impl Details {
     }
 }
 
-/// The text itself if it is a code, or else the countries that it names.
+/// Returns the codes of the countries named in `text`. A two-letter text is treated as a code.
 fn country_codes(text: &str) -> Vec<String> {
     let text = any_ascii::any_ascii(text.trim()).to_ascii_lowercase();
     if text.len() == 2 {

@@ -1,4 +1,7 @@
-//! Finds the listed names that are worth comparing with a query. It holds numbers and distinct words, and no parsed names.
+//! An inverted index that selects the candidate names to compare with a query. It stores only name ids and distinct
+//! words, not parsed names.
+//!
+//! Sets of words within a name are `u32` bit masks.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -11,22 +14,25 @@ use crate::matching::name::{Name, Span, Word, range};
 use crate::matching::query::Passage;
 use crate::matching::spelling::{self, LEAST_ABBREVIATION, Signature, hash};
 
-/// Bits of a name's number.
+/// The bit width of a name id.
 const NAME_BITS: u32 = 27;
-/// Bits of a word's position, and of the number of words in a span.
+/// The bit widths of a word position and of a span's word count.
 const POSITION_BITS: u32 = 5;
 const LENGTH_BITS: u32 = 3;
 const SPAN_BITS: u32 = NAME_BITS + POSITION_BITS + LENGTH_BITS;
-/// Sets apart the spans without a required word, such as "Co Ltd", which most queries need not visit.
+/// XORed into the keys of spans without a required word, such as "Co Ltd", so that most queries can skip them. Also
+/// serves as the hash multiplier.
 const OPTIONAL: u64 = 0x9e37_79b9_7f4a_7c15;
-/// Sets apart the keys of words without their first letter.
+/// XORed into keys that hash a word without its first letter.
 const TAIL: u64 = 0xc2b2_ae3d_27d4_eb4f;
 
-/// Values by key, each pair packed into eight bytes. Keys are truncated, so a lookup can return further values.
+/// A multimap that packs each key-value pair into eight bytes. Keys are truncated, so a lookup can return false
+/// positives.
 #[derive(Debug, Default)]
 struct Table<const VALUE_BITS: u32> {
     pairs: Vec<u64>,
-    /// Where each bucket of keys begins, and the last one ends. A search of all pairs would mostly wait for memory.
+    /// The start offset of each bucket in `pairs`, then the end of the last bucket. A binary search over all pairs
+    /// would be dominated by cache misses.
     starts: Vec<u32>,
 }
 
@@ -51,7 +57,7 @@ impl<const VALUE_BITS: u32> Table<VALUE_BITS> {
         self.starts = starts;
     }
 
-    /// Grows with the slot. A bucket has 16 pairs on average.
+    /// Returns the bucket index, which is monotonic in `slot`. A bucket has 16 pairs on average.
     fn bucket(&self, slot: u64) -> usize {
         (((slot << VALUE_BITS >> 32) * (self.pairs.len() as u64 / 16)) >> 32) as usize
     }
@@ -70,56 +76,56 @@ impl<const VALUE_BITS: u32> Table<VALUE_BITS> {
     }
 }
 
-/// What distinguishes listed words of the same text.
+/// The properties that distinguish listed words with the same text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Traits {
     required: bool,
     shortened: bool,
     unvowelled: bool,
-    /// Its name may be a person's, whose words can differ more.
+    /// The word may be part of a person's name, for which matching is more tolerant.
     personal: bool,
 }
 
-/// A distinct listed word. Its text and its postings end where those of the next begin.
+/// A distinct listed word, as offsets into `texts` and `postings`. Each range ends where the next term's begins.
 #[derive(Debug)]
 struct Term {
     text: u32,
     postings: u32,
 }
 
-/// Consecutive terms with the same initial, length and traits.
+/// Consecutive terms with the same first letter, length and flags.
 #[derive(Debug)]
 struct Group {
-    /// That of its first term.
+    /// The signature of the group's first term.
     signature: Signature,
     traits: Traits,
     terms: Range<usize>,
 }
 
-/// For each listed name: the words of the query, and its own, that may have a partner.
+/// For each listed name, the masks of the query words and of the listed words that may be paired.
 type Covered = Vec<(u32, u32)>;
 
 #[derive(Debug, Default)]
 pub(super) struct Names {
     outlines: Vec<Outline>,
     terms: Vec<Term>,
-    /// Sorted by initial.
+    /// Sorted by first letter.
     groups: Vec<Group>,
-    /// The set of letters of each term.
+    /// The letters of each term, as a bit mask.
     letters: Vec<u32>,
     texts: String,
-    /// The name and the position of each use of each term.
+    /// The packed name id and word position of every occurrence, grouped by term.
     postings: Vec<u32>,
-    /// Terms by sound, by text, and by text without the first letter.
+    /// Term ids, keyed by phonetic hash, by text, and by text without the first letter.
     keys: Table<32>,
-    /// Spans of several words.
+    /// The postings of multi-word spans.
     spans: Table<SPAN_BITS>,
-    /// Zeroed, for reuse.
+    /// Zeroed scratch buffers, reused across queries.
     spare: Mutex<Vec<Covered>>,
 }
 
 impl Names {
-    /// Takes the text of each name, the kind of its entry, and whether it is a weak alias.
+    /// Builds the index. Each item is a name, the kind of its entry, and whether the name is a weak alias.
     pub(super) fn new<'t>(names: impl Iterator<Item = (&'t str, EntryKind, bool)>) -> Self {
         let mut index = Self::default();
         let mut terms: HashMap<(Box<str>, Traits), u32> = HashMap::new();
@@ -206,7 +212,7 @@ impl Names {
         &self.texts[self.terms[term].text as usize..end]
     }
 
-    /// The names that use a term, each with the set of that word.
+    /// Returns the name id and single-word mask of each occurrence of `term`.
     fn uses(&self, term: usize) -> impl Iterator<Item = (usize, u32)> {
         let next = self.terms.get(term + 1);
         let end = next.map_or(self.postings.len(), |next| next.postings as usize);
@@ -214,7 +220,8 @@ impl Names {
         postings.map(|posting| ((posting >> POSITION_BITS) as usize, 1 << (posting % 32)))
     }
 
-    /// A superset of the names that score at least `threshold` against the passage, in any order.
+    /// Returns a superset of the ids of the names that score at least `threshold` against the passage, in unspecified
+    /// order.
     pub(super) fn candidates(&self, passage: &Passage, threshold: u8) -> Vec<usize> {
         let query = &passage.name;
         let spare = || self.spare.lock().unwrap_or_else(PoisonError::into_inner);
@@ -222,7 +229,7 @@ impl Names {
         let mut covered = reused.unwrap_or_else(|| vec![(0, 0); self.outlines.len()]);
         let bound = Bound::new(passage, threshold);
         let minor = bound.minor_words();
-        // Terms and keys of spans, each with the words of the query that it may pair with.
+        // Collect terms and span keys, each with the mask of the query words that it may pair with.
         let (mut terms, mut short_forms, mut span_keys) = (Vec::new(), Vec::new(), Vec::new());
         for span in &query.spans {
             let optional = (span.words & query.required != 0).then_some(span.text ^ OPTIONAL);
@@ -243,7 +250,7 @@ impl Names {
             .zip(0..)
             .filter(|(_, at)| query.required >> at & 1 == 1)
         {
-            // Short forms alone make no match, but they can together with minor words.
+            // Short forms cannot produce a match on their own, but can in combination with minor words.
             self.spellings(word, |term, is_short_form| {
                 match is_short_form && minor & query.required == 0 {
                     true => short_forms.push((term, 1_u32 << at)),
@@ -255,7 +262,8 @@ impl Names {
         let terms = terms.chunk_by(|a, b| a.0 == b.0);
         let terms = Vec::from_iter(terms.map(|same| (same[0].0, same.iter().fold(0, |set, (_, words)| set | words))));
         let mut touched = Vec::new();
-        // The first round finds names. The second only adds to those what is known of minor words and short forms.
+        // The first pass collects candidates. The second only adds minor words and short forms to the masks of those
+        // candidates.
         for finds in [true, false] {
             let mut cover = |words: u32, (name, listed): (usize, u32)| {
                 let sets = &mut covered[name];
@@ -288,8 +296,9 @@ impl Names {
         touched
     }
 
-    /// Reports the required terms that differ from a word by a few edits, and those of which one is a short form of the other.
-    /// [`Bound::admits`] accounts for the many terms that a single letter stands for.
+    /// Calls `visit(term, is_short_form)` for each required term that is within a few edits of `word`, abbreviates it,
+    /// or is abbreviated by it. A single-letter `word` would match too many terms, so [`ScoreBound::admits`] handles
+    /// that case instead.
     fn spellings(&self, word: &Word, mut found: impl FnMut(usize, bool)) {
         let (text, signature) = (word.text.as_str(), word.signature);
         let [first, rest @ ..] = text.as_bytes() else { return };
@@ -297,7 +306,7 @@ impl Names {
         let mut short_forms = word.short_forms().to_vec();
         short_forms.dedup();
         short_forms.retain(|form| form.len() >= LEAST_ABBREVIATION);
-        // The letters and the length that all short forms have.
+        // Compute the letters common to all short forms, and their minimum length.
         let shortest = short_forms.iter().map(|form| Signature::of(form));
         let shortest = shortest.fold(signature, |all, form| Signature {
             letters: all.letters & form.letters,
@@ -341,7 +350,8 @@ impl Names {
                 short.for_each(|(_, term)| found(term, true));
             }
         }
-        // With another first letter there is only one edit: that letter is replaced, dropped, added, or swapped with the second.
+        // If the first letters differ, only one edit is allowed: the first letter is replaced, dropped, added, or
+        // swapped with the second.
         let tail = hash(rest.iter().copied());
         let swapped = hash(rest.iter().take(1).chain([first]).chain(rest.iter().skip(1)).copied());
         let keys = [tail ^ TAIL, tail, hash(text.bytes()) ^ TAIL, swapped];

@@ -1,16 +1,19 @@
-//! An upper bound on a score, from the words that may have a partner. It spares the index most comparisons.
+//! Computes an upper bound on a match score from the words that may be paired, so that the index can skip most full
+//! comparisons.
+//!
+//! Sets of words within a name are `u32` bit masks.
 
 use super::name::{Name, Role};
 use super::query::{INSIDE, LEAST_LETTERS, Passage};
 use super::{CUT_OFF, OTHER_WORDS, WEAK_ALIAS, evidence_cost, extra_word_cost, is_personal, may_be_company};
 use crate::list::EntryKind;
 
-/// What the bound needs to know of a listed name.
+/// The properties of a listed name that are needed to compute the bound.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Outline {
     required: u32,
     distinctive: u32,
-    /// Of its first words. Any later word is taken to have every initial.
+    /// The first letters of the first eight words. Later words are assumed to match any initial.
     initials: [u8; 8],
     kind: EntryKind,
     business: bool,
@@ -34,12 +37,12 @@ impl Outline {
         }
     }
 
-    /// Whether any query is compared with this name by the rules for persons.
+    /// Returns whether the matching rules for personal names can apply to this name.
     pub(crate) fn may_be_personal(self) -> bool {
         is_personal(self.kind, false, self.business)
     }
 
-    /// The required words that may begin with this letter.
+    /// Returns the mask of the required words that may begin with `letter`.
     fn beginning_with(self, letter: u8) -> u32 {
         let words = self.initials.iter().zip(0..);
         self.required
@@ -49,16 +52,16 @@ impl Outline {
     }
 }
 
-/// Rules out listed names for one passage and threshold.
+/// Filters out listed names that cannot reach the threshold against one passage.
 pub(crate) struct Bound<'p> {
     passage: &'p Passage,
     distinctive: u32,
     business: u32,
-    /// The required words of one letter, each as its letter and its set.
+    /// The letter and mask of each required single-letter word.
     initials: Vec<(u8, u32)>,
-    /// The last word, if it may be cut off.
+    /// The mask of the last word if it may be truncated, otherwise 0.
     fragment: u32,
-    /// The points that a hit can lose.
+    /// The maximum number of points that a match can lose and still reach the threshold.
     allowed: u32,
 }
 
@@ -77,7 +80,8 @@ impl<'p> Bound<'p> {
         }
     }
 
-    /// Words that cannot make a hit without a further word of the passage: none, or all initials and some generic words or the like.
+    /// Returns a mask of passage words that cannot produce a hit unless another word also matches. The mask is either
+    /// empty, or holds all initials plus some low-weight words, such as generic ones.
     pub(crate) fn minor_words(&self) -> u32 {
         let query = &self.passage.name;
         let may_suffice = |set| {
@@ -104,8 +108,8 @@ impl<'p> Bound<'p> {
         )
     }
 
-    /// False if the name cannot reach the threshold when at most these words of the passage, and of its own, have a partner.
-    /// The sets need not include the words that an initial in the passage stands for.
+    /// Returns `false` if `listed` cannot reach the threshold when at most the passage words `in_query` and the listed
+    /// words `in_list` are paired. The masks need not include words matched by an initial in the passage.
     pub(crate) fn admits(&self, listed: Outline, mut in_query: u32, mut in_list: u32) -> bool {
         for &(letter, word) in &self.initials {
             let full = listed.beginning_with(letter);

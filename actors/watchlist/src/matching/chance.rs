@@ -1,28 +1,29 @@
-//! Recognises the matches that ordinary names have by chance on a long list: those that differ, and rest on one short word or on
-//! common words.
+//! Detects chance matches, which ordinary names produce against a long list: inexact matches based on one short word or
+//! on common words.
 
 use super::name::{Name, Role, Word};
 use super::vocabulary::VOCABULARY;
 use super::{Comparison, DEFAULT_THRESHOLD, Difference, Kind, legal_forms_conflict};
 use crate::list::EntryKind;
 
-/// Thousands of companies have a name within one typing error of some listed word of this length.
+/// At this word length, thousands of company names are within one typo of some listed word.
 const SHORT_WORD: usize = 7;
 /// Unrelated companies often share a whole name of this length.
 const ACRONYM: usize = 4;
-/// The highest cost of words that sound the same.
+/// The maximum cost of a pair of words that sound the same.
 const SAME_SOUND: u32 = 7;
-/// The cost of one typing error.
 const ONE_ERROR: u32 = 12;
 const LEAST_COST: u8 = 10;
 
-/// The points that a chance match loses. Scores from 70 to 100 become 60 to 67, so a threshold of 60 keeps them all.
+/// Returns the points to deduct from a chance match. Scores from 70 to 100 become 60 to 67, so they all remain hits at
+/// a threshold of 60.
 pub(super) fn cost(score: u8) -> u8 {
     let above = score.saturating_sub(DEFAULT_THRESHOLD);
     (LEAST_COST + above - above / 4).min(score)
 }
 
-/// Why a match is probably chance, if it is. `embedded`: the declared words are not set off from others.
+/// Returns an explanation if the match is probably due to chance. `embedded` means that the matched words are not
+/// delimited from the surrounding text.
 pub(super) fn reason(
     query: &Name,
     listed: &Name,
@@ -64,7 +65,7 @@ pub(super) fn reason(
     }
     let is_no_company = matches!(kind, EntryKind::Person | EntryKind::Vessel | EntryKind::Aircraft);
     let adds_form = forms(query).count() > 0 && forms(listed).count() == 0;
-    // "Zarvo LLC" and "OOO Zarko" agree in a second word.
+    // Matching remaining words support the match, such as the legal forms in "Zarvo LLC" and "OOO Zarko".
     let others = rest(query, pair.query);
     let rest_agrees = !others.is_empty() && others == rest(listed, pair.listed);
     let is_other_word = is_respelt(&pair) || is_slight && pair.kind == Kind::Transliteration;
@@ -78,7 +79,7 @@ pub(super) fn reason(
     differs.then_some("only one word is alike, and the names differ")
 }
 
-/// The roles of the other words of a name.
+/// Returns the roles of the words outside the `matched` mask.
 fn rest(name: &Name, matched: u32) -> Vec<Role> {
     name.select(!matched).map(|word| word.role).collect()
 }
@@ -90,7 +91,8 @@ fn forms(name: &Name) -> impl Iterator<Item = &str> {
         .map(|word| word.text.as_str())
 }
 
-/// Whether the legal forms are of different types, or the declared one is of another country's law.
+/// Returns whether the names have legal forms of different types, or the query has a country-specific form and the
+/// listed forms are all from elsewhere.
 fn has_other_form(query: &Name, listed: &Name) -> bool {
     let mut national = forms(query).filter_map(|form| VOCABULARY.national_form(form));
     legal_forms_conflict(query, listed)

@@ -1,8 +1,12 @@
 //! Compares two names word by word.
 //!
-//! Words are paired, best pairs first. The score starts at 100 and loses points for each difference. The index relies on
-//! two rules: at least one name has a partner for each of its required words unless two rare words agree, and at least one pair
-//! of required words is not merely a shortened form. It also relies on [`bound`], which has to follow any change that lowers a cost.
+//! Words are paired greedily, best pairs first. The score starts at 100, and each difference has a cost in points. Sets
+//! of words are `u32` bit masks. The required words of a name are its distinctive and generic words, as opposed to
+//! legal forms, particles and numbers.
+//!
+//! The index relies on two invariants of every match. First, all required words of at least one name are paired, unless
+//! two rare words match. Second, at least one pair of required words is more than an abbreviation. The index also
+//! relies on [`bound`], which must be updated whenever a cost is lowered.
 
 pub(crate) mod bound;
 mod chance;
@@ -20,18 +24,18 @@ use self::query::{Query, Support};
 use self::spelling::Signature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
-/// Increases whenever a change can alter a score. Record it with every hit.
+/// The version of the scoring rules, incremented by any change that can alter a score. Record it with every hit.
 pub const MATCHER_VERSION: u32 = 4;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
-/// The highest score of a name in a text with nothing to set it off.
+/// The maximum score of a name embedded in a longer text without delimiters.
 pub const MAX_SCORE_IN_TEXT: u8 = 100 - query::INSIDE;
 
-/// The cost of listed words that the end of a field has cut off.
+/// The cost of listed words that are missing because the query was truncated to a field width.
 const CUT_OFF: u32 = 10;
 const WEAK_ALIAS: u32 = 20;
-/// The least cost of the other words of two names that share two rare ones. Such a match stays below the default threshold,
-/// because the two words may be a place, such as "Buenos Aires".
+/// The minimum cost of the unpaired words when two names share two rare words. Such a match stays below the default
+/// threshold, because the two words may be a place, such as "Buenos Aires".
 const OTHER_WORDS: u32 = 32;
 /// Shorter words are often syllables or initials, which unrelated names share.
 const MIN_RARE_LETTERS: usize = 4;
@@ -39,9 +43,9 @@ const MIN_RARE_LETTERS: usize = 4;
 /// The similarity of two names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NameMatch {
-    /// 1 to 100; 100 means equal after normalisation. It is not a probability.
+    /// The score from 1 to 100, where 100 means equal after normalisation. It is not a probability.
     pub score: u8,
-    /// The differences and the points that each cost.
+    /// A description of each difference and its cost in points.
     pub reason: String,
 }
 
@@ -86,12 +90,11 @@ struct Difference {
 
 struct Comparison {
     score: u8,
-    /// The pairs of required words.
     main: Vec<Difference>,
     differences: Vec<Difference>,
 }
 
-/// Whether two names are compared by the rules for persons.
+/// Returns whether to apply the matching rules for personal names.
 fn is_personal(kind: EntryKind, query_is_business: bool, listed_is_business: bool) -> bool {
     match kind {
         EntryKind::Person => !query_is_business || listed_is_business,
@@ -199,12 +202,13 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     })
 }
 
-/// Two shared words identify only a company: unrelated people often share two given names.
+/// Two shared rare words can identify a company but not a person, since unrelated people often share two given names.
 fn may_be_company(kind: EntryKind) -> bool {
     matches!(kind, EntryKind::Organisation | EntryKind::Party)
 }
 
-/// Whether the query spells out two rare listed words. The first must precede any punctuation, after which an address may begin.
+/// Returns whether the query contains two rare listed words unabbreviated. The first must precede any punctuation,
+/// because an address may begin there.
 fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bool {
     let is_rare = |word: &&Word| word.text.len() >= MIN_RARE_LETTERS && word.is_rare();
     let rare_pairs = pairs.iter().filter(|pair| {
@@ -216,7 +220,8 @@ fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bo
     listed.select(in_list).filter(is_rare).count() >= 2 && !leading.any(|word| word.after_break)
 }
 
-/// If the query reads as the beginning of the listed name: the listed words that the end of its field has cut off.
+/// If the query looks like the listed name truncated to a field width, returns the mask of the listed words that were
+/// cut off.
 fn cut_off(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
     if !query.cut || query.required & !in_query & !query.last() != 0 {
         return None;
@@ -230,7 +235,7 @@ fn cut_off(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u
     (continues && is_lost).then_some(end)
 }
 
-/// Whether the last word of the query begins one of these listed words.
+/// Returns whether the last word of the query is a prefix of any listed word in `mask`.
 fn is_beginning(query: &Name, listed: &Name, set: u32) -> bool {
     let mut last = query.select(query.last());
     last.any(|last| {
@@ -250,7 +255,8 @@ fn legal_forms_conflict(query: &Name, listed: &Name) -> bool {
     a != 0 && b != 0 && a & b == 0
 }
 
-/// The cost of a word that only one name has. People often omit middle names; an extra word usually names another company.
+/// Returns the cost of a word that only one name has. People often omit middle names, whereas an extra word in a
+/// company name usually indicates a different company.
 fn extra_word_cost(role: Role, personal: bool, pairs: usize) -> u32 {
     match (personal, role, pairs) {
         (true, _, 2..) => 7,
@@ -261,7 +267,8 @@ fn extra_word_cost(role: Role, personal: bool, pairs: usize) -> u32 {
     }
 }
 
-/// The distinctive letters that two names share. A generic word counts as one, and an abbreviation as at most two.
+/// Counts the distinctive letters that two names share. A generic word counts as one letter, and an abbreviation as at
+/// most two.
 fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
     let shared = pairs.iter().map(|pair| {
         let letters = query.weight(pair.query).min(listed.weight(pair.listed));
@@ -274,7 +281,7 @@ fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
     shared.sum()
 }
 
-/// The additional cost of an inexact match that rests on few distinctive letters.
+/// Returns the additional cost of an inexact match that is based on few distinctive letters.
 fn evidence_cost(letters: usize, has_extra_words: bool) -> u32 {
     match (letters, has_extra_words) {
         (0..=3, _) => 28,
@@ -306,7 +313,7 @@ fn pair_words(query: &Name, listed: &Name, personal: bool) -> Vec<Difference> {
             add(1 << i, 1 << j, relate_words(a, b, personal));
         }
     }
-    // Particles and legal forms pair with each other only if equal; `compare` prices their differences.
+    // Particles and legal forms pair only if equal; `compare` assigns a cost to the unpaired ones.
     candidates.retain(|pair| {
         let required = [pair.query & query.required != 0, pair.listed & listed.required != 0];
         pair.cost <= 2 || required == [true, true]
@@ -356,7 +363,7 @@ fn relate_spans(a: &Span, b: &Span, personal: bool) -> Option<(Kind, u32)> {
     }
 }
 
-/// The most typing errors by which words of these lengths and initials can match.
+/// Returns the maximum edit distance at which words with these lengths and first letters can match.
 pub(crate) fn most_edits(a: Signature, b: Signature, personal: bool) -> Option<u32> {
     let gap = u32::from(a.length.abs_diff(b.length));
     let letters = usize::from(a.length.min(b.length));
@@ -386,10 +393,10 @@ fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
         (_, true) => 16,
         (_, false) => 22,
     });
-    // Lists spell their names out, so only the query's word can be the short one.
+    // Lists spell names out in full, so only the query word can be an abbreviation.
     let is_abbreviated = a.abbreviates(b) && !(personal && b.is_rare());
     let abbreviated = is_abbreviated.then(|| if b.is_rare() { 12 } else { 8 });
-    // Omitted vowels also read as typing errors, and must not cost more for that.
+    // An abbreviation that omits vowels can also match as a typo. Charge the lower abbreviation cost in that case.
     let cheaper = abbreviated.filter(|_| edits == Some(2) || b.role == Role::Generic);
     misspelt
         .map(|cost| (Kind::Spelling, cheaper.unwrap_or(cost)))
@@ -398,7 +405,7 @@ fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
 }
 
 impl Comparison {
-    /// Explains the score. Words are quoted in their normalised form, the query's first.
+    /// Explains the score. Words are quoted in normalised form, with query words before listed words.
     fn reason(&self, query: &Name, listed: &Name) -> String {
         if self.differences.is_empty() {
             return "same name after normalisation".to_owned();

@@ -6,15 +6,15 @@ use super::scripts::with_latin_forms;
 use super::spelling::{Signature, Sounds, abbreviates, hash, is_vowel};
 use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
-/// Later words are ignored. A set of words is a `u32` bit mask.
+/// Words beyond this limit are ignored, because a set of words is a `u32` bit mask.
 pub(super) const MAX_WORDS: usize = 32;
-/// The most consecutive words that can match one word written without spaces.
+/// The maximum number of consecutive words that can match one word written without spaces.
 const MAX_JOINED: usize = 4;
-/// The most words in a legal form or acronym.
+/// The maximum number of words in a legal form or acronym.
 const MAX_PHRASE: usize = 6;
-/// The shortest word that can match another with different vowels.
+/// The minimum length at which a word can match another with different vowels.
 pub(super) const MIN_PATTERN_LETTERS: usize = 4;
-/// EDIFACT cuts party names after this many characters.
+/// The lengths to which EDIFACT truncates party names, in characters.
 const FIELD_WIDTHS: [usize; 2] = [35, 70];
 
 /// The function of a word in a name.
@@ -24,7 +24,7 @@ pub(super) enum Role {
     Generic,
     Number,
     Particle,
-    /// With its group of equivalent forms.
+    /// A legal form such as "Ltd", with the index of its group of equivalent forms.
     LegalForm(u8),
 }
 
@@ -32,17 +32,17 @@ pub(super) enum Role {
 pub(crate) struct Word {
     /// Lower-case ASCII letters or digits.
     pub(crate) text: String,
-    /// As it was written, if `text` is a synonym or a number.
+    /// The original spelling, if `text` is a normalised synonym or number.
     written: Option<String>,
     pub(crate) signature: Signature,
     pub(super) role: Role,
-    /// An initial, a word followed by a full stop, or a word cut by a field width.
+    /// The word is an initial, is followed by a full stop, or may be truncated to a field width.
     pub(crate) shortened: bool,
     /// Written in Arabic or Hebrew script, which omit most vowels.
     pub(crate) unvowelled: bool,
-    /// It follows a comma, a line break or similar punctuation.
+    /// The word follows a comma, a line break or similar punctuation.
     pub(super) after_break: bool,
-    /// It belongs to a phrase that introduces another party, such as "c/o".
+    /// The word is part of a marker: a phrase that introduces another party, such as "c/o".
     pub(super) marker: bool,
 }
 
@@ -59,7 +59,7 @@ impl Word {
         self.marker && CONTACT_MARKERS.contains(&self.text.as_str())
     }
 
-    /// The letters that count as evidence. A word that is not distinctive counts as one.
+    /// Returns the number of letters that count as evidence. A non-distinctive word counts as one letter.
     pub(super) fn weight(&self) -> usize {
         if self.role == Role::Distinctive {
             self.text.len()
@@ -68,13 +68,14 @@ impl Word {
         }
     }
 
-    /// Whether few unrelated names have this word.
+    /// Returns whether the word is unlikely to occur in unrelated names.
     pub(super) fn is_rare(&self) -> bool {
         self.role == Role::Distinctive && !VOCABULARY.is_common(&self.text)
     }
 
-    /// The spellings that may abbreviate a listed word: normalised, as written ("tech" for "technical"), and without a plural
-    /// ending, which listed generic words have lost ("systms" for "system").
+    /// Returns the spellings that may abbreviate a listed word: the normalised text, the original ("tech" for
+    /// "technical"), and the original without a plural ending ("systms" for "system"). The last is needed because
+    /// listed generic words are normalised to the singular.
     pub(crate) fn short_forms(&self) -> [&str; 3] {
         [
             &self.text,
@@ -83,7 +84,7 @@ impl Word {
         ]
     }
 
-    /// Whether this word, without a full stop, may stand for a longer listed one.
+    /// Returns whether this word may abbreviate `listed`, even without a full stop.
     pub(super) fn abbreviates(&self, listed: &Self) -> bool {
         if self.signature.first != listed.signature.first || self.text == listed.text {
             return false;
@@ -94,13 +95,13 @@ impl Word {
             || abbreviates(written, listed.written()) && abbreviates(singular, &listed.text)
     }
 
-    /// Whether this word may stand for the other one.
+    /// Returns whether this word is marked as shortened and is a prefix of `other`.
     pub(super) fn shortens(&self, other: &Self) -> bool {
         self.shortened && other.text.starts_with(&self.text)
     }
 }
 
-/// One word, or consecutive words read as one.
+/// A word, or consecutive words joined into one, with the hashes used for matching. `words` is a bit mask.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Span {
     pub(crate) words: u32,
@@ -110,7 +111,7 @@ pub(crate) struct Span {
     pub(super) pattern: u64,
     pub(super) consonants: Option<u64>,
     pub(super) unvowelled: bool,
-    /// The span stands for the first letters of its words.
+    /// The span consists of the first letters of its words.
     pub(crate) acronym: bool,
 }
 
@@ -129,17 +130,18 @@ impl Span {
         }
     }
 
-    /// Acronyms and short words never match by their vowel pattern, which thousands of them share.
+    /// Returns the vowel pattern hash, or `None` for acronyms and short words, because thousands of those share a
+    /// pattern.
     fn pattern_key(&self) -> Option<u64> {
         (!self.acronym && self.letters >= MIN_PATTERN_LETTERS).then_some(self.pattern)
     }
 
-    /// One key that all spans share which match this one without edits, unless one is an acronym.
+    /// Returns a key shared by all spans that match this span without edits, acronyms excepted.
     pub(crate) fn coarse_key(&self) -> u64 {
         self.consonants.unwrap_or(self.pattern)
     }
 
-    /// The one key under which several listed words are indexed. Only those of a person can match with other vowels.
+    /// Returns the single index key of a listed multi-word span. Only personal names can match with different vowels.
     pub(crate) fn joined_key(&self, personal: bool) -> u64 {
         match personal && (self.consonants.is_some() || self.letters >= 2 * MIN_PATTERN_LETTERS) {
             true => self.coarse_key(),
@@ -147,7 +149,8 @@ impl Span {
         }
     }
 
-    /// The keys under which a listed word is indexed. Spans that match without edits share a key with [`Self::query_keys`].
+    /// Returns the index keys of a listed word. Any query span that matches without edits has one of them among its
+    /// [`Self::query_keys`].
     pub(crate) fn index_keys(&self, personal: bool) -> impl Iterator<Item = u64> + use<> {
         let unvowelled = self.consonants.filter(|_| self.unvowelled).map(|key| !key);
         [
@@ -160,7 +163,7 @@ impl Span {
         .flatten()
     }
 
-    /// The keys to look up for a span of a query. Short words that are joined do not match by their vowel pattern.
+    /// Returns the keys to look up for a query span. Short multi-word spans do not match by vowel pattern.
     pub(crate) fn query_keys(&self) -> impl Iterator<Item = u64> + use<> {
         let consonants = self.consonants.map(|key| if self.unvowelled { key } else { !key });
         let is_long = self.words.is_power_of_two() || self.letters >= 2 * MIN_PATTERN_LETTERS;
@@ -175,9 +178,9 @@ impl Span {
 pub(crate) struct Name {
     pub(crate) words: Vec<Word>,
     pub(crate) spans: Vec<Span>,
-    /// The distinctive and generic words. One of two matching names has a partner for each of them.
+    /// The mask of the distinctive and generic words. A match normally pairs all required words of at least one name.
     pub(crate) required: u32,
-    /// The text is as long as a field, so it may have been cut off in or after its last word.
+    /// The text fills a fixed-width field, so it may have been truncated in or after its last word.
     pub(super) cut: bool,
 }
 
@@ -190,7 +193,7 @@ impl Name {
 
     pub(super) fn of(mut words: Vec<Word>, cut: bool) -> Self {
         let is_required = |word: &Word| matches!(word.role, Role::Distinctive | Role::Generic);
-        // A name such as "The 88 Company" has to be matched on what it has.
+        // A name such as "The 88 Company" has no required word, so treat all its words as distinctive.
         if !words.iter().any(is_required) {
             words.iter_mut().for_each(|word| word.role = Role::Distinctive);
         }
@@ -202,7 +205,7 @@ impl Name {
         }
     }
 
-    /// Consecutive words as a name of their own.
+    /// Returns the consecutive words in `mask` as a separate name.
     pub(super) fn part(&self, set: u32) -> Self {
         let start = set.trailing_zeros();
         let spans = self.spans.iter().filter(|span| span.words & !set == 0);
@@ -222,17 +225,16 @@ impl Name {
         self.select(set).map(|word| word.text.len()).sum()
     }
 
-    /// The letters of these words that count as evidence.
+    /// Returns the total evidence weight of the words in `mask`, in letters.
     pub(super) fn weight(&self, set: u32) -> usize {
         self.select(set).map(Word::weight).sum()
     }
 
-    /// The words that suggest a company.
+    /// Returns the mask of the words that suggest a company.
     pub(super) fn business_words(&self) -> u32 {
         self.with_role(|role| matches!(role, Role::Generic | Role::LegalForm(_)))
     }
 
-    /// The set of the last word.
     pub(super) fn last(&self) -> u32 {
         self.words.len().checked_sub(1).map_or(0, |at| 1 << at)
     }
@@ -241,7 +243,7 @@ impl Name {
         set_of(&self.words, |word| wanted(word.role))
     }
 
-    /// The words of a set, in order.
+    /// Iterates over the words in `mask`, in order.
     pub(super) fn select(&self, set: u32) -> impl Iterator<Item = &Word> + Clone {
         self.words
             .iter()
@@ -256,12 +258,12 @@ fn set_of(words: &[Word], wanted: impl Fn(&Word) -> bool) -> u32 {
     words.fold(0, |set, (at, _)| set | 1 << at)
 }
 
-/// The set of the words from `start` up to, but without, `end`.
+/// Returns the mask of the words in `start..end`.
 pub(crate) fn range(start: usize, end: usize) -> u32 {
     ((1_u64 << end) - (1_u64 << start)) as u32
 }
 
-/// All words of a text, and whether it may have been cut off.
+/// Splits `text` into classified words. Also returns whether the text may be truncated.
 pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
     let length = text.chars().count();
     let cut = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
@@ -272,7 +274,7 @@ pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
     (words, cut)
 }
 
-/// Whether a text has a word that can identify a party.
+/// Returns whether `text` has a word that can identify a party.
 pub(crate) fn is_distinctive(text: &str) -> bool {
     words(text).0.iter().any(|word| word.weight() > 1)
 }
@@ -285,13 +287,13 @@ pub(crate) fn has_legal_form(text: &str) -> bool {
     words(text).0.iter().any(Word::is_legal_form)
 }
 
-/// Whether a text is a legal form and nothing else.
+/// Returns whether `text` consists only of legal forms.
 pub(crate) fn is_only_form(text: &str) -> bool {
     let (words, _) = words(text);
     !words.is_empty() && words.iter().all(Word::is_legal_form)
 }
 
-/// Whether a text has no rare word and no legal form.
+/// Returns whether `text` has no rare word and no legal form.
 pub(crate) fn is_commonplace(text: &str) -> bool {
     let (words, _) = words(text);
     !words.iter().any(|word| word.is_rare() || word.is_legal_form())
@@ -315,7 +317,8 @@ fn spans(words: &[Word]) -> Vec<Span> {
                 joined.push_str(&word.text);
                 written.push_str(word.written());
                 spans.push(Span::new(set, &joined, word.unvowelled, false));
-                // A line break can leave a piece that reads as an abbreviation, as in "TECH NIKA".
+                // Also join the original spellings: a line break can leave a fragment that is normalised as an
+                // abbreviation, as in "TECH NIKA".
                 if at > start && written != joined {
                     spans.push(Span::new(set, &written, word.unvowelled, false));
                 }
@@ -427,7 +430,7 @@ fn transliterate(chunk: &str) -> String {
     ascii.to_ascii_lowercase()
 }
 
-/// Reads a digit between two letters as the letter that it resembles.
+/// Replaces a digit between two letters with the letter that it resembles.
 fn restore_letters(word: &str) -> Vec<u8> {
     let mut letters = word.as_bytes().to_vec();
     for (at, window) in word.as_bytes().windows(3).enumerate() {
@@ -479,14 +482,14 @@ fn ordinary(count: usize, text: &str) -> (usize, String, Role) {
     (count, text.to_owned(), role)
 }
 
-/// A word with a synonym that a line break has split, such as "SERVI CES".
+/// Rejoins a word from the synonym table that was split by a line break, such as "SERVI CES".
 fn broken_word(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let [first, second, ..] = tokens else { return None };
     let joined = [first.text.as_str(), &second.text].concat();
     (joined.len() >= 7 && VOCABULARY.synonyms.contains_key(joined.as_str())).then(|| ordinary(2, &joined))
 }
 
-/// A legal form that is shortened ("COMP"), or that the end of a field has cut off ("JOINT STOCK COM").
+/// Parses a legal form that is abbreviated ("COMP") or truncated to a field width ("JOINT STOCK COM").
 fn incomplete_legal_form(tokens: &[Token], cut: bool) -> Option<(usize, String, Role)> {
     if cut && (2..=MAX_PHRASE).contains(&tokens.len()) {
         let joined = String::from_iter(tokens.iter().map(|token| token.text.as_str()));
@@ -499,7 +502,7 @@ fn incomplete_legal_form(tokens: &[Token], cut: bool) -> Option<(usize, String, 
     legal_form(tokens).or_else(|| Some((1, word.clone(), Role::LegalForm(group))))
 }
 
-/// The longest legal form at the start of the tokens, with the number of its tokens.
+/// Parses the longest legal form at the start of `tokens`. Returns the token count, text and role.
 fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     let mut joined = String::new();
     let (mut exact, mut misspelt) = (None, None);
@@ -522,7 +525,8 @@ fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
     misspelt.or(exact)
 }
 
-/// A number in digits, English words or Roman numerals at the start of the tokens, with the number of its tokens.
+/// Parses a number in digits, English words or Roman numerals at the start of `tokens`. Returns the token count,
+/// decimal text and role.
 fn number(tokens: &[Token], position: usize) -> Option<(usize, String, Role)> {
     let value = |token: &Token| {
         token

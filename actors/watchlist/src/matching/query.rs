@@ -6,33 +6,34 @@ use super::name::{self, MAX_WORDS, Name, Role, Word, range};
 use super::{Comparison, NameMatch, chance, compare, relate_spans, relate_words, shared_letters};
 use crate::list::EntryKind;
 
-/// The cost of a match with a part that punctuation or a phrase such as "c/o" sets off.
+/// The cost of matching a part of the text that is delimited by punctuation or a phrase such as "c/o".
 const SET_OFF: u8 = 6;
-/// The cost of a match with words anywhere in the text.
+/// The cost of matching undelimited words anywhere in the text.
 pub(super) const INSIDE: u8 = 22;
-/// The distinctive letters that such a match needs: in one word, in two, and in more. A legal form counts as a word.
+/// The minimum number of distinctive letters in an embedded match of one, two, and three or more words. A legal form
+/// counts as a word.
 pub(super) const LEAST_LETTERS: [usize; 3] = [12, 8, 5];
 
 /// Up to [`MAX_WORDS`] consecutive words of a text.
 pub(crate) struct Passage {
     pub(crate) name: Name,
-    /// The sets of words that may be a whole name, each with its cost.
+    /// The word masks that may form a complete name, each with its cost.
     pub(super) parts: Vec<(u32, u8)>,
 }
 
 /// A text prepared for matching, as overlapping passages.
 pub(crate) struct Query {
     pub(crate) passages: Vec<Passage>,
-    /// The text is about something else than a party.
+    /// The text is not expected to name a party; a goods description, for example.
     is_prose: bool,
 }
 
-/// The grounds, besides the names, to take a match seriously that may be chance.
+/// Evidence beyond the names that exempts a likely chance match from the penalty.
 pub(crate) enum Support {
     None,
     /// The list is too short for chance matches.
     ShortList,
-    /// The party and the entry have this country or number in common.
+    /// The party and the entry share this country or identifier.
     Shared(String),
 }
 
@@ -54,7 +55,8 @@ impl Query {
         }
     }
 
-    /// Reads the text as one about something else, such as goods: its beginning is no more likely to be a name than the rest.
+    /// Treats the text as prose, such as a goods description, whose beginning is no more likely to be a name than any
+    /// other part.
     pub(crate) fn into_prose(mut self) -> Self {
         for passage in &mut self.passages {
             passage.parts.retain(|(set, _)| set & 1 == 0);
@@ -62,7 +64,7 @@ impl Query {
         Self { is_prose: true, ..self }
     }
 
-    /// The best reading of the text as the listed name, if it scores at least `threshold`.
+    /// Returns the best match of `listed` in the text, if it scores at least `threshold`.
     pub(crate) fn best_match(
         &self,
         listed: &Name,
@@ -71,7 +73,7 @@ impl Query {
         threshold: u8,
         support: &dyn Fn() -> Support,
     ) -> Option<NameMatch> {
-        // Ships are named after anything, including their cargo.
+        // Ships can be named after anything, including cargo, so they would produce false positives in prose.
         if self.is_prose && matches!(kind, EntryKind::Vessel | EntryKind::Aircraft) {
             return None;
         }
@@ -128,7 +130,8 @@ impl Query {
     }
 }
 
-/// A name begins with the text or after a marker. It ends with the text, at a marker, after its legal form, or where an address
+/// Returns the word masks that may form a complete name, with their costs. A name starts at the start of the text or
+/// after a marker such as "c/o". It ends at the end of the text, at a marker, after its legal form, or where an address
 /// may begin.
 fn parts(name: &Name, begins_text: bool) -> Vec<(u32, u8)> {
     let words = &name.words;
@@ -155,14 +158,14 @@ fn parts(name: &Name, begins_text: bool) -> Vec<(u32, u8)> {
     parts
 }
 
-/// Whether a part is one word after a phrase such as "attn", without a legal form.
+/// Returns whether `mask` selects a single required word, without a legal form, after a phrase such as "attn".
 fn is_lone_contact(name: &Name, set: u32) -> bool {
     (set & name.required).is_power_of_two()
         && name.select(set >> 1 & !set).any(Word::introduces_contact)
         && !name.select(set).any(Word::is_legal_form)
 }
 
-/// The words of the text that may pair with a listed word.
+/// Returns the mask of the words in `name` that may pair with a listed word.
 fn related(name: &Name, listed: &Name) -> u32 {
     let mut related = 0;
     for a in &name.spans {
@@ -179,7 +182,8 @@ fn related(name: &Name, listed: &Name) -> u32 {
     related
 }
 
-/// The longest sets of consecutive words that have no unrelated required word, and begin and end with a related word.
+/// Returns the masks of the maximal word runs that begin and end with a pairable word, and whose required words are all
+/// pairable.
 fn runs(name: &Name, related: u32) -> impl Iterator<Item = u32> {
     let count = name.words.len();
     let gaps = (0..=count).filter(move |at| *at == count || (name.required & !related) >> at & 1 == 1);
@@ -191,7 +195,7 @@ fn runs(name: &Name, related: u32) -> impl Iterator<Item = u32> {
     })
 }
 
-/// Whether words inside a text are the whole listed name, and too distinctive to be there by chance.
+/// Returns whether `part` covers the whole listed name and is too distinctive to appear by chance.
 fn stands_out(part: &Name, listed: &Name, found: &Comparison) -> bool {
     let paired = found.main.iter().fold(0, |set, pair| set | pair.listed);
     let has_form = |name: &Name| name.words.iter().any(|word| word.is_legal_form());

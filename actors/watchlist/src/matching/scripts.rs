@@ -1,10 +1,12 @@
-//! Legal forms in scripts whose transliteration would be taken for words of the name. Any change needs a new `MATCHER_VERSION`.
+//! Replaces legal forms in non-Latin scripts with Latin equivalents. If transliterated, they would be mistaken for
+//! words of the name. Any change needs a new `MATCHER_VERSION`.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// A Latin equivalent, and its forms in lower case without full stops or quotes. `_` stands for a space.
+/// Each Latin legal form with its non-Latin equivalents, in lower case without full stops or quotes. `_` represents a
+/// space.
 const FORMS: [(&str, &str); 4] = [
     (
         "jsc",
@@ -27,7 +29,7 @@ const FORMS: [(&str, &str); 4] = [
 ];
 const IGNORED: [char; 3] = ['.', '"', '״'];
 
-/// Each form with its equivalent, by its first character.
+/// Each non-Latin form with its Latin equivalent, keyed by the form's first character.
 static BY_INITIAL: LazyLock<HashMap<char, Vec<(&str, &str)>>> = LazyLock::new(|| {
     let mut table: HashMap<_, Vec<_>> = HashMap::new();
     for (latin, forms) in FORMS {
@@ -41,7 +43,7 @@ static BY_INITIAL: LazyLock<HashMap<char, Vec<(&str, &str)>>> = LazyLock::new(||
     table
 });
 
-/// Replaces each of these legal forms by its Latin equivalent.
+/// Replaces each known non-Latin legal form in `text` with its Latin equivalent.
 pub(super) fn with_latin_forms(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return Cow::Borrowed(text);
@@ -80,7 +82,7 @@ fn folded(c: char) -> char {
     }
 }
 
-/// The rest of a text that begins with this form.
+/// Returns the remainder of `text` if it starts with `form`.
 fn after<'t>(text: &'t str, form: &str) -> Option<&'t str> {
     form.chars().try_fold(text, |rest, wanted| {
         rest.strip_prefix(IGNORED)

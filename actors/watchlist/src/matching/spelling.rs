@@ -1,6 +1,7 @@
-//! Spelling keys and edit distances of single words. All input is lower-case ASCII.
+//! Phonetic hashes and edit distances of single words. All input is lower-case ASCII.
 
-/// The number of letters at the start that romanisation systems use for one sound, and that sound.
+/// Parses the first sound in `letters`. Returns the number of letters consumed, and a canonical spelling shared across
+/// romanisation systems.
 #[inline]
 fn sound(letters: &[u8]) -> (usize, &[u8]) {
     match letters {
@@ -26,12 +27,12 @@ fn sound(letters: &[u8]) -> (usize, &[u8]) {
     }
 }
 
-/// The hashes of a word's sounds, which are equal for common romanisations of one word, such as "Youssef" and "Jusef".
+/// The phonetic hashes of a word. They are equal for its common romanisations, such as "Youssef" and "Jusef".
 pub(super) struct Sounds {
     pub(super) all: u64,
-    /// With every run of vowels replaced by one placeholder.
+    /// The hash with every run of vowels replaced by one placeholder.
     pub(super) pattern: u64,
-    /// If there are at least three.
+    /// The hash of the consonants alone, if there are at least three.
     pub(super) consonants: Option<u64>,
 }
 
@@ -78,12 +79,12 @@ fn mix(hash: u64, byte: u8) -> u64 {
     (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
 }
 
-/// FNV-1a. A collision can only add a hit for review; it cannot hide one.
+/// Computes the FNV-1a hash. A collision can add a false hit for review, but cannot hide a real one.
 pub(crate) fn hash(bytes: impl IntoIterator<Item = u8>) -> u64 {
     bytes.into_iter().fold(EMPTY, mix)
 }
 
-/// The length and letter set of a word. They rule out most pairs of words at a small cost.
+/// The letter set, length and first letter of a word, used to rule out most word pairs cheaply.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Signature {
     pub(crate) letters: u32,
@@ -100,7 +101,7 @@ impl Signature {
         }
     }
 
-    /// The most edits that two words may differ by.
+    /// Returns the maximum edit distance allowed between the two words.
     pub(super) fn tolerance(self, other: Self) -> u32 {
         match self.length.min(other.length) {
             0..=2 | 65.. => 0,
@@ -109,10 +110,10 @@ impl Signature {
         }
     }
 
-    /// False if the words differ by more than `most` edits, which is 1 or 2.
+    /// Returns `false` only if the words certainly differ by more than `max_edits`, which must be 1 or 2.
     #[inline]
     pub(crate) fn may_be_close(self, other: Self, most: u32) -> bool {
-        // Each letter that only one word has takes an edit, besides those that make that word as long as the other.
+        // Each letter unique to `a` costs one edit, in addition to the insertions that make `a` as long as `b`.
         let excess = |a: Self, b: Self| {
             let spare = most.saturating_sub(b.length.saturating_sub(a.length).into());
             let set = a.letters & !b.letters;
@@ -122,14 +123,15 @@ impl Signature {
         (u32::from(self.length.abs_diff(other.length)) <= most) & (excess(self, other) | excess(other, self) == 0)
     }
 
-    /// False if this word cannot be a short form of the other.
+    /// Returns `false` if this word cannot be an abbreviation of `other`.
     #[inline]
     pub(crate) fn may_shorten(self, other: Self) -> bool {
         (self.letters & !other.letters == 0) & (self.length <= other.length)
     }
 }
 
-/// The number of insertions, deletions, substitutions and transpositions between two words, if they are close.
+/// Returns the number of insertions, deletions, substitutions and transpositions between two words, or `None` if it
+/// exceeds their tolerance.
 pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
     let tolerance = a.1.tolerance(b.1);
     if tolerance == 0 || !a.1.may_be_close(b.1, tolerance) {
@@ -138,7 +140,7 @@ pub(crate) fn edits(a: (&str, Signature), b: (&str, Signature)) -> Option<u32> {
     distance(a.0.as_bytes(), b.0.as_bytes(), tolerance)
 }
 
-/// The optimal string alignment distance, if it is at most `most`.
+/// Returns the optimal string alignment distance, if it is at most `max_edits`.
 fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
     while let ([x, rest_a @ ..], [y, rest_b @ ..]) = (a, b)
         && x == y
@@ -162,11 +164,11 @@ fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
     best
 }
 
-/// The fewest letters of a word that [`abbreviates`] another.
+/// The minimum length of a word that [`abbreviates`] another.
 pub(crate) const LEAST_ABBREVIATION: usize = 3;
 
-/// Whether a word without a full stop may stand for a longer one: as its beginning ("marit"), its consonants ("mchnry"), or
-/// without some of its vowels ("machnry").
+/// Returns whether `short`, written without a full stop, may abbreviate `full`: as a prefix ("marit"), by its
+/// consonants ("mchnry"), or by omitting some vowels ("machnry").
 pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
     let (short, full) = (short.as_bytes(), full.as_bytes());
     if short.len() < LEAST_ABBREVIATION || short.len() >= full.len() || short[0] != full[0] {
@@ -179,7 +181,8 @@ pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
         || short.len() > LEAST_ABBREVIATION && omits_vowels(short, full)
 }
 
-/// Whether `short` is `full` without some vowels or doubled letters. From six letters on, it may also lack the end.
+/// Returns whether `short` is `full` without some vowels or doubled letters. If `short` has at least six letters, it
+/// may also omit the end of `full`.
 pub(super) fn omits_vowels(short: &[u8], full: &[u8]) -> bool {
     let (mut rest, mut previous) = (short, 0);
     for &letter in full {

@@ -11,7 +11,7 @@ const PREFIXES: &str = "mv mt ms ss my sv fv rv mn nm cv mts mfv mcv lpg lng lpg
 const NAME_MARKERS: &str = "ex exname former formerly formerlyknownas previously prev fka aka now renamed or";
 /// Words that introduce a voyage or another number.
 const NUMBER_MARKERS: &str = "v vy voy voyage voyno voyageno vno vn viaje reise trip imo imono mmsi callsign";
-/// Directions after a voyage number.
+/// Compass directions that may follow a voyage number.
 const DIRECTIONS: &str = "n e s w nb eb sb wb";
 const MAX_PHRASE_WORDS: usize = 3;
 const MAX_NAME_WORDS: usize = 8;
@@ -20,7 +20,7 @@ struct Token {
     /// Lower-case ASCII.
     text: String,
     bytes: Range<usize>,
-    /// It follows a bracket, a slash or similar punctuation.
+    /// The token follows a bracket, a slash or similar punctuation.
     after_break: bool,
 }
 
@@ -49,7 +49,7 @@ fn tokens(text: &str) -> Vec<Token> {
     tokens
 }
 
-/// The number of leading tokens that spell one of the phrases.
+/// Returns the number of leading tokens that form one of the space-separated `phrases`.
 fn phrase_length(tokens: &[Token], phrases: &str) -> Option<usize> {
     (1..=tokens.len().min(MAX_PHRASE_WORDS)).rfind(|count| {
         let joined = String::from_iter(tokens[..*count].iter().map(|token| token.text.as_str()));
@@ -57,7 +57,8 @@ fn phrase_length(tokens: &[Token], phrases: &str) -> Option<usize> {
     })
 }
 
-/// The number of leading tokens that are a voyage. A bare number below 100 is none: it tells sister ships apart.
+/// Returns the number of leading tokens that form a voyage number. A bare number below 100 does not count, because such
+/// numbers distinguish sister ships.
 fn voyage_length(tokens: &[Token]) -> Option<usize> {
     let marker = phrase_length(tokens, NUMBER_MARKERS).unwrap_or(0);
     let number = tokens.get(marker).filter(|token| token.has_digit())?;
@@ -66,7 +67,7 @@ fn voyage_length(tokens: &[Token]) -> Option<usize> {
     (length > 1 || !is_ordinal).then_some(length)
 }
 
-/// The parts of a vessel field that may be a whole name, beginning with the text itself.
+/// Returns the substrings of a vessel field that may be a complete vessel name. The first is the whole text.
 pub fn vessel_names(text: &str) -> Vec<&str> {
     let tokens = tokens(text);
     let ends_name = |rest: &[Token]| {
@@ -88,7 +89,7 @@ pub fn vessel_names(text: &str) -> Vec<&str> {
             .or_else(|| voyage_length(rest))
             .unwrap_or(0);
         next_start = start + skipped;
-        // The skipped words may also belong to the name, so they begin one too.
+        // The skipped words may be part of the name, so also emit candidates that include them.
         for length in (skipped + 1..=rest.len().min(MAX_NAME_WORDS)).filter(|length| ends_name(&rest[*length..])) {
             let name = &text[first.bytes.start..rest[length - 1].bytes.end];
             if name.chars().filter(|c| c.is_alphabetic()).count() > 1 && !names.contains(&name) {
@@ -99,7 +100,7 @@ pub fn vessel_names(text: &str) -> Vec<&str> {
     names
 }
 
-/// Whether a name equals a listed one, apart from spacing and the listed name's prefix.
+/// Returns whether `name` equals `listed`, ignoring spacing and any ship prefix of `listed`.
 pub(crate) fn is_same_name(name: &str, listed: &str) -> bool {
     let tokens = tokens(listed);
     let after_prefix = phrase_length(&tokens, PREFIXES).and_then(|length| tokens.get(length));

@@ -42,7 +42,7 @@ const MARKERS: &str = "totheorderof toorderof toorder orderof byorderof untoorde
     forandonbehalfof foraccountof fortheaccountof asagentfor asagentsfor asagentof asagentsof agentfor agentsfor \
     infavourof infavorof tradingas doingbusinessas dba aka fka formerly attn attention notify alsonotify consignee \
     consignedto shipper obo";
-/// The same, if written with slashes, such as "c/o".
+/// Phrases that introduce another party only when written with slashes, such as "c/o".
 const SLASHED_MARKERS: [&str; 6] = ["co", "ob", "ta", "pa", "ac", "fao"];
 /// The markers that introduce a contact person, often by a first name alone.
 pub(super) const CONTACT_MARKERS: [&str; 3] = ["attn", "attention", "fao"];
@@ -86,7 +86,7 @@ const COMMON: &str = "\
     dalian dongguan guangdong guangzhou hangzhou hong hongkong jiangsu kong nanjing ningbo qingdao shandong shanghai \
     shenzhen suzhou tianjin wuhan xiamen zhejiang";
 
-/// Legal forms that seldom serve as translations of foreign ones, grouped by their law.
+/// Country-specific legal forms, grouped by jurisdiction. They are rarely used as translations of foreign forms.
 const NATIONAL_FORMS: [&str; 15] = [
     "gmbh mbh ag kg aktiengesellschaft gesellschaftmitbeschrankterhaftung gesellschaftmitbeschraenkterhaftung",
     "srl spa societaperazioni societaaresponsabilitalimitata sociedadderesponsabilidadlimitada sderl sderldecv",
@@ -105,7 +105,7 @@ const NATIONAL_FORMS: [&str; 15] = [
     "kft",
 ];
 
-/// The first word of each group replaces the others.
+/// Comma-separated synonym groups. Each word is normalised to the first word of its group.
 const SYNONYMS: &str = "international intl int,manufacturing mfg,trading trdg,shipping shpg,group grp gruppe groupe grupo gruppo,\
     holding holdings hldg hldgs,industry industries ind inds,enterprise enterprises ent,service services svc svcs,\
     technology technologies tech,system systems sys,solution solutions,national natl,import imports imp,\
@@ -119,7 +119,7 @@ const SYNONYMS: &str = "international intl int,manufacturing mfg,trading trdg,sh
 const UNITS: &str = "zero one two three four five six seven eight nine ten eleven twelve thirteen fourteen fifteen sixteen \
     seventeen eighteen nineteen";
 const TENS: &str = "twenty thirty forty fifty sixty seventy eighty ninety";
-/// From 1. "xi" is left out because it is a common Chinese syllable.
+/// Roman numerals, starting at 1. "xi" is omitted because it is a common Chinese syllable.
 const ROMAN: &str = "i ii iii iv v vi vii viii ix x - xii xiii xiv xv xvi xvii xviii xix xx";
 
 /// Legal forms of at least this length tolerate one edit per this many letters.
@@ -165,26 +165,26 @@ impl Vocabulary {
                 .is_some_and(|singular| self.common.contains(singular))
     }
 
-    /// The group of a legal form that belongs to one country's law.
+    /// Returns the index in `NATIONAL_FORMS` of a country-specific legal form.
     pub(super) fn national_form(&self, form: &str) -> Option<usize> {
         NATIONAL_FORMS
             .iter()
             .position(|forms| forms.split(' ').any(|other| other == form))
     }
 
-    /// The group of a legal form.
+    /// Returns the legal form's group, as an index into `LEGAL_FORMS`.
     pub(super) fn legal_form(&self, text: &str) -> Option<u8> {
         self.legal_forms.get(text).copied()
     }
 
-    /// The group of a common legal form that begins with this word, or is this word with more vowels.
+    /// Returns the group of a common legal form that `word` abbreviates, as a prefix or by omitting vowels.
     pub(super) fn shortened_legal_form(&self, word: &str) -> Option<u8> {
         let mut forms = SHORTENED_FORMS.iter();
         let lacks_vowels = |form: &str| word.len() >= 5 && omits_vowels(word.as_bytes(), form.as_bytes());
         self.legal_form(forms.find(|form| word.len() >= 4 && form.starts_with(word) || lacks_vowels(form))?)
     }
 
-    /// The group of any legal form that begins with this text.
+    /// Returns the group of the first long legal form that starts with `text`.
     pub(super) fn cut_legal_form(&self, text: &str) -> Option<u8> {
         let mut forms = self.long_forms.iter();
         forms.find(|(form, _)| form.starts_with(text)).map(|(_, group)| *group)
@@ -194,8 +194,8 @@ impl Vocabulary {
         SLASHED_MARKERS.contains(&letters)
     }
 
-    /// The group of a long legal form that is misspelt or transliterated differently. The text's last word has to bring it closer to
-    /// that form, or a short name after the form would pass for a misspelling.
+    /// Returns the group of a long legal form that is misspelt or transliterated differently in `text`. `last_word`
+    /// must reduce the edit distance; otherwise a short name after the legal form would be absorbed as a misspelling.
     pub(super) fn misspelt_legal_form(&self, text: &str, last: &str) -> Option<u8> {
         if text.len() < LONG_FORM - 1 {
             return None;

@@ -1,11 +1,11 @@
-//! The names in a cell that holds more than one name. Compared as a whole, it would match none of them.
+//! Splits a cell that contains several names. The unsplit cell would not match any of them.
 
 use crate::list::{Entry, EntryKind};
 use crate::matching::name::{
     ends_with_legal_form, has_legal_form, is_business, is_commonplace, is_distinctive, is_only_form,
 };
 
-/// Phrases between two names, in lower case; the longer of two that begin alike comes first.
+/// Phrases that separate two names, in lower case. A phrase must precede any shorter phrase that would also match.
 const CONNECTORS: [&str; 41] = [
     "/",
     "aka",
@@ -49,24 +49,25 @@ const CONNECTORS: [&str; 41] = [
     "subsidiaries:",
     "affiliate:",
 ];
-/// The same at the start of a bracket only.
+/// Connectors that are recognised only directly after an opening bracket.
 const BRACKET_CONNECTORS: [&str; 6] = ["ex ", "ex-", "ex.", "now ", "or ", "also "];
 const OPENING: [char; 3] = ['(', '[', '（'];
 const CLOSING: [char; 3] = [')', ']', '）'];
-/// The levels of brackets that are searched.
+/// The maximum nesting depth of brackets that is searched for names.
 const MAX_DEPTH: usize = 2;
-/// A shorter word in brackets is probably a place or a note.
+/// Shorter text in brackets is probably a place or a note.
 const LONG_WORD: usize = 9;
 
 /// The meaning of the commas in a cell.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Commas {
     Separate,
-    /// They belong to the name, unless several items have a legal form.
+    /// Commas are treated as part of the name, unless several items have a legal form.
     Unknown,
 }
 
-/// Adds the names in a cell, apart from the cell itself, and returns their number. A part that may be no name is a weak alias.
+/// Adds the individual names in `cell` to `entry`, but not the whole cell, and returns how many were added. A part that
+/// might not be a name is added as a weak alias.
 pub(super) fn add_further_names(entry: &mut Entry, cell: &str, weak: bool, commas: Commas) -> usize {
     let (mut names, known) = (Vec::new(), entry.names.len());
     collect(&without_tags(cell), commas, 0, &mut names);
@@ -84,7 +85,7 @@ pub(super) fn add_further_names(entry: &mut Entry, cell: &str, weak: bool, comma
     entry.names.len() - known
 }
 
-/// Whether a text reads as "Tolvane, Mirko".
+/// Returns whether `text` is a personal name with the surname first, such as "Tolvane, Mirko".
 pub(super) fn is_inverted(text: &str) -> bool {
     let is_surname = |name: &str| !name.trim().contains(' ');
     (text.split_once(',')).is_some_and(|(first, rest)| is_surname(first) && !rest.contains(',') && !is_business(rest))
@@ -105,8 +106,8 @@ fn collect(text: &str, commas: Commas, depth: usize, names: &mut Vec<(String, bo
     }
 }
 
-/// Gives a name without its brackets, and the names in them. A bracket inside a name, as in "Zarvenko (Hong Kong) Ltd", stays
-/// unless it holds an alias.
+/// Collects the name outside the brackets and any names inside them. Brackets in the middle of a name, as in "Zarvenko
+/// (Hong Kong) Ltd", are retained unless they contain an alias.
 fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
     let parts = Vec::from_iter(runs(text));
     let last = parts
@@ -145,7 +146,7 @@ fn collect_brackets(text: &str, depth: usize, names: &mut Vec<(String, bool)>) {
     names.push((trimmed(&outer).to_owned(), false));
 }
 
-/// The outermost brackets of a text, and the texts between them.
+/// Splits `text` into top-level bracketed segments and the segments between them.
 fn runs(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let end = match text.find(OPENING) {
@@ -162,7 +163,7 @@ fn runs(mut text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Counts open brackets, and tells whether none is open after this character.
+/// Updates the bracket `depth` for `c`, and returns whether all brackets are now closed.
 fn is_outside(depth: &mut usize, c: char) -> bool {
     *depth = (*depth + usize::from(OPENING.contains(&c))).saturating_sub(usize::from(CLOSING.contains(&c)));
     *depth == 0
@@ -174,7 +175,7 @@ fn split_outside(text: &str, is_separator: impl Fn(char) -> bool) -> impl Iterat
     text.split_inclusive(move |c| is_outside(&mut depth, c) && is_separator(c))
 }
 
-/// Whether at least three letters, mostly capitals, are taken in order from a name.
+/// Returns whether `short` has 3 to 12 letters, mostly capitals, that appear in order in `name`.
 fn is_acronym(short: &str, name: &str) -> bool {
     let letters = || short.chars().filter(|c| c.is_alphabetic());
     let mut rest = name.chars().flat_map(char::to_lowercase);
@@ -192,7 +193,7 @@ fn trimmed(text: &str) -> &str {
     text.strip_suffix(" and").unwrap_or(text).trim_end_matches(',')
 }
 
-/// The items of a list of names, or the whole text if it is none.
+/// Splits a list of names into items. Returns the whole text as one item if it is not a list.
 fn items(text: &str, commas: Commas) -> Vec<&str> {
     const SEPARATORS: [char; 4] = [',', '，', '、', '،'];
     if !text.contains(SEPARATORS) && !["/", " or ", " and "].iter().any(|word| text.contains(word)) {
@@ -236,7 +237,7 @@ fn without_tags(text: &str) -> String {
     }
 }
 
-/// The length of the connector at the start of a text, with the punctuation after it.
+/// Returns the length in bytes of the connector at the start of `text`, including trailing punctuation.
 fn connector(text: &str) -> Option<usize> {
     let first = text.bytes().next()?.to_ascii_lowercase();
     let mut phrases = CONNECTORS.iter().filter(|phrase| phrase.as_bytes()[0] == first);
@@ -262,7 +263,7 @@ fn between_connectors(text: &str) -> Vec<&str> {
     for (part, number) in split_outside(text, |c| matches!(c, ';' | '|' | '；')).zip(0..) {
         let (mut start, mut at) = (0, 0);
         for word in split_outside(part, char::is_whitespace) {
-            // "Aka Marine" is a name, and "a.k.a. Zarvo" is not.
+            // A leading "Aka", as in "Aka Marine", is part of the name, whereas "a.k.a. Zarvo" starts with a connector.
             let may_connect = at >= start
                 && (at > 0 || number > 0 || word.contains(['.', '/']) || word.starts_with(char::is_lowercase));
             if may_connect && let Some(length) = connector(&part[at..]) {
@@ -276,7 +277,8 @@ fn between_connectors(text: &str) -> Vec<&str> {
     pieces
 }
 
-/// The beginning of a text, if punctuation and a legal form or a house number set it off from the rest.
+/// Returns the name that precedes an address. The boundary is punctuation that follows a legal form or precedes a house
+/// number.
 fn before_address(text: &str) -> Option<&str> {
     let mut splits = text
         .match_indices([',', '\n', '\t', '('])

@@ -1,17 +1,19 @@
-//! The numbers in a field that may hold several, with labels, countries and dates around them.
+//! Extracts identifiers from a field that may contain several, mixed with labels, countries and dates.
 
 use super::{DateOrder, iso_date};
 
-/// Labels that look like the prefix of a number, such as "HRB". Longer words, and those with lower-case letters, are always labels.
+/// Short labels that would otherwise be mistaken for an identifier prefix such as "HRB". Longer words, and words with
+/// lower-case letters, are always labels.
 const SCHEMES: [&str; 18] = [
     "INN", "OGRN", "KPP", "OKPO", "TIN", "BIN", "BIC", "BIK", "VAT", "TAX", "LEI", "EORI", "USCC", "MMSI", "AND",
     "ИНН", "ОГРН", "КПП",
 ];
 const MAX_PREFIX: usize = 4;
-/// With this many digits, a part of a value may be a whole number. Two such parts need one digit less.
+/// The minimum number of digits for part of a value to count as a complete identifier. If a value has several such
+/// parts, one digit fewer is enough.
 const WHOLE: usize = 7;
 
-/// Every number of a field, as written. A value that can be read in several ways gives each reading.
+/// Returns all identifiers in `field`, unnormalised. An ambiguous value yields every possible interpretation.
 pub(crate) fn numbers(field: &str) -> Vec<String> {
     let has_bic = field.contains("SWIFT") || field.contains("BIC");
     let mut numbers = Vec::new();
@@ -49,7 +51,7 @@ fn is_date(text: &str) -> bool {
         || iso_date(&text.replace('.', "/"), DateOrder::DayFirst).is_some()
 }
 
-/// Separates "No.7700000016" and "7700000016OGRN" into a label and a number.
+/// Splits a word such as "No.7700000016" or "7700000016OGRN" into leading label, number and trailing label.
 fn without_joined_labels(word: &str) -> [&str; 3] {
     let is_text = |c: char| !c.is_numeric();
     let rest = word.trim_start_matches(is_text);
@@ -73,7 +75,8 @@ fn without_joined_labels(word: &str) -> [&str; 3] {
     [&word[..start], &word[start..end], &word[end..]]
 }
 
-/// The words between two labels are one number in groups, several numbers, or a number beside an unknown abbreviation.
+/// Returns the possible identifiers in the words between two labels. The words may be one number in digit groups,
+/// several numbers, or a number next to an unknown abbreviation.
 fn readings(words: &[&str]) -> Vec<String> {
     let parts = Vec::from_iter(words.iter().flat_map(|word| word.split(['/', ',', '&'])));
     let is_long = |part: &&&str| digits(part) >= WHOLE - 1;

@@ -1,4 +1,4 @@
-//! The EU financial sanctions file, version 1.1, as XML or CSV.
+//! Parses the EU financial sanctions file, version 1.1, as XML or CSV.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +11,12 @@ use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
 /// The column that identifies the CSV format.
 pub(super) const NAME_COLUMN: &str = "namealiaswholename";
-/// The columns that are read, then those that name nobody.
+/// The columns that are parsed, followed by those that are safe to ignore because they contain no names.
 pub(super) const COLUMNS: &str = "namealiaswholename namealiasfirstname namealiasmiddlename namealiaslastname namealiasstrong \
     filegenerationdate entity* identification* address* citizenship* \
     birthdate* namealiasnamelanguage namealiasgender namealiastitle namealiasfunction namealiaslogicalid namealiasregulation* \
     namealiasremark";
-/// The elements with text. All else is in attributes.
+/// The XML elements that contain text. All other data is in attributes.
 pub(super) const ELEMENTS: &str = "remark publicationUrl";
 
 pub(super) fn read_xml(root: &Element<'_>) -> Parsed {
@@ -57,7 +57,7 @@ fn xml_entry(element: &Element<'_>) -> Entry {
     entry
 }
 
-/// Each row holds one name, address or document of an entity.
+/// Parses the CSV format, in which each row holds one name, address or document of an entity.
 pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
     let [
         date,

@@ -36,24 +36,25 @@ fn has_word(label: &str, words: &str) -> bool {
     parts.any(|part| words.split(' ').any(|word| word == part))
 }
 
-/// The kind of identifier that a label such as "Tax ID No." announces.
+/// Returns the kind of identifier indicated by a label such as "Tax ID No.".
 pub(super) fn kind_of(label: &str) -> Option<IdentifierKind> {
     let kind = LABELS.iter().find(|(_, words)| has_word(label, words));
     kind.map(|(kind, _)| *kind).filter(|_| !is_other_field(label))
 }
 
-/// Whether a label announces something other than an identifier, such as a date or a website.
+/// Returns whether `label` indicates something other than an identifier, such as a date or a website.
 pub(super) fn is_other_field(label: &str) -> bool {
     has_word(label, NOT_IDENTIFIERS)
 }
 
-/// Adds every number in a published field.
+/// Adds every identifier in the field `value` to `entry`.
 pub(super) fn add(entry: &mut Entry, label: &str, value: &str) {
     let kind = match value.trim_start().starts_with("IMO") {
         true => IdentifierKind::Imo,
         false => kind_of(label).unwrap_or(IdentifierKind::Other),
     };
-    // A field that is no list or sentence is also one code, such as "FN 100200 a". A call sign or a BIC may have no digit.
+    // Unless the field is a list or a sentence, also treat it as a single code, such as "FN 100200 a". A call sign or a
+    // BIC may have no digits.
     let is_description = |word: &str| word.contains(char::is_lowercase) && !word.contains(char::is_numeric);
     let code = value.split(" (").next().unwrap_or_default().split_whitespace();
     let code = Vec::from_iter(code.skip_while(|word| is_description(word)));

@@ -58,7 +58,7 @@ impl Parsed {
         }
     }
 
-    /// Why listed names would go unscreened, if they would.
+    /// Returns a description of the problem if some listed names would not be screened.
     fn unread_names(&self) -> Option<String> {
         if let Some(column) = &self.unread.names {
             return Some(format!("{column} seems to hold names and would not be screened"));
@@ -74,7 +74,8 @@ impl Parsed {
         matches!(self.format, Format::PlainCsv | Format::PlainXlsx)
     }
 
-    /// Removes the entries that nothing could match, and returns a warning about them. They must not keep new listings out.
+    /// Removes entries with neither a name nor an identifier, and returns a warning about them. Rejecting the file
+    /// instead would block its new listings.
     fn skip_blank_entries(&mut self) -> Option<String> {
         let is_blank = |entry: &Entry| entry.names.is_empty() && entry.identifiers.is_empty();
         let (first, before) = (self.entries.iter().position(is_blank)?, self.entries.len());
@@ -88,7 +89,8 @@ impl Parsed {
     }
 }
 
-/// A file that a cluster has stored was accepted by the release of its day, and stays in use.
+/// Whether a file is a new import or already stored in the cluster. A stored file was accepted by some earlier release
+/// and must remain usable, so it is validated leniently.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
     New,
@@ -109,7 +111,8 @@ impl Content {
 /// Reads one list and detects its format from the content.
 ///
 /// # Errors
-/// The file is empty, truncated, too large, invalid or in an unsupported format, or it has names that would not be read. An OFAC `alt.csv` needs [`read_lists`].
+/// Fails if the file is empty, truncated, too large, invalid or in an unsupported format, or has names that would not
+/// be screened. An OFAC `alt.csv` requires [`read_lists`].
 pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
     let mut warnings = Vec::new();
     match parse(bytes, Origin::New, &mut warnings)? {
@@ -118,20 +121,22 @@ pub fn read_list(bytes: &[u8]) -> Result<Watchlist, ListError> {
     }
 }
 
-/// Reads several files, each given as a name for messages and its bytes, and returns each list with its file's name.
+/// Parses several `(file name, bytes)` pairs, and returns each list with its file name. File names are also used in
+/// messages.
 ///
 /// An OFAC `alt.csv` is merged into the `sdn.csv` that it refers to, in either order, and yields no list of its own.
 ///
 /// # Errors
-/// The first file that [`read_list`] rejects, or an alias file that fits none of the lists.
+/// Fails on the first file that [`read_list`] rejects, or if an alias file belongs to none of the lists.
 pub fn read_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
     read_files(files, Origin::New)
 }
 
-/// Like [`read_lists`], for files that an earlier release may have accepted: unread names are warnings.
+/// Like [`read_lists`], but for files that an earlier release may have accepted. Names that would not be screened
+/// produce warnings instead of errors.
 ///
 /// # Errors
-/// A file that no release accepts.
+/// Fails if a file would be rejected by every release.
 pub fn read_stored_lists(files: &[(&str, &[u8])]) -> Result<Vec<(String, Watchlist)>, FileError> {
     read_files(files, Origin::Stored)
 }
@@ -179,7 +184,7 @@ fn parse(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Con
     if is_xml(bytes) {
         return parse_xml(bytes).map(Content::list);
     }
-    // Naming the file type helps more than a complaint about its encoding or header.
+    // Report the detected file type, which is more helpful than an encoding or header error.
     parse_csv(bytes, origin, warnings).map_err(|error| match (error, file_type) {
         (ListError::Text(_) | ListError::Unsupported(_), Some(name)) if name != file_type::CSV_TABLE => {
             ListError::Unsupported(format!("it is {name}"))
@@ -262,7 +267,8 @@ fn parse_csv(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result
     Ok(Content::list(parsed))
 }
 
-/// Registers the content of repeated columns, and of those that are not among `columns`, where a final `*` stands for any ending.
+/// Records the content of duplicate columns, and of columns not in the space-separated list `columns`. A trailing `*`
+/// in that list is a wildcard.
 fn note_other_columns(unread: &mut Unread, table: &Table<'_>, columns: &str) {
     let names = &table.header.names;
     let known = names.iter().enumerate().map(|(at, name)| {
@@ -314,7 +320,7 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
         (problem, _) => warnings.extend(problem),
     }
     if origin == Origin::Stored {
-        // Earlier releases did not read the columns that these come from.
+        // Drop overlong names instead of failing: they come from columns that earlier releases ignored.
         for entry in &mut parsed.entries {
             entry.names.retain(|name| name.text.chars().count() <= MAX_NAME_CHARS);
         }
@@ -325,7 +331,7 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
     }
     check_limit(parsed.entries.len(), MAX_ENTRIES, "entries")?;
     parsed.entries.iter_mut().try_for_each(validate)?;
-    // The reader of local lists has split its cells, with warnings.
+    // The local list parser has already split multi-name cells and warned about them.
     if !parsed.is_local() {
         parsed
             .entries
@@ -348,9 +354,9 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
     })
 }
 
-/// Adds the further names in each name of a valid entry.
+/// Splits each name of a validated entry that contains several names, and adds the parts.
 fn split_names(entry: &mut Entry, format: Format) -> Result<(), ListError> {
-    // OpenSanctions quotes an alias to say that its semicolon separates nothing.
+    // OpenSanctions quotes an alias whose semicolon is not a separator, so such an alias must not be split.
     let is_quoted = |at, name: &ListedName| format == Format::OpenSanctionsCsv && at > 0 && name.text.contains(';');
     let names = entry
         .names
@@ -408,7 +414,7 @@ fn sha256(bytes: &[u8]) -> String {
     hex::encode(Sha256::digest(bytes))
 }
 
-/// File content for a message: on one line, shortened and in quotes.
+/// Formats file content for a message: on one line, truncated and quoted.
 pub(crate) fn quoted(text: &str) -> String {
     format!("\"{}\"", single_line(&String::from_iter(text.chars().take(60))))
 }

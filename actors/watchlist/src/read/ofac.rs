@@ -1,4 +1,4 @@
-//! OFAC lists: `sdn.csv` with `alt.csv`, and `sdn.xml`. The consolidated non-SDN files have the same layouts.
+//! Parses OFAC lists: `sdn.csv` with `alt.csv`, and `sdn.xml`. The consolidated non-SDN files have the same layouts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ const ALIASES_MISSING: &str =
     "the alias file is missing, so most aliases are not checked; pass alt.csv together with sdn.csv";
 
 pub(super) const ONCE: &str = "firstName lastName idNumber";
-/// The other elements that are read, then those that name nobody who is listed by that entry.
+/// The remaining parsed elements, followed by those that are safe to ignore because they never name the listed party.
 pub(super) const ELEMENTS: &str = "Publish_Date Record_Count uid sdnType category program callSign idType address1 address2 \
     address3 postalCode city stateOrProvince country vesselFlag \
     dateOfBirth expirationDate grossRegisteredTonnage idCountry issueDate mainEntry placeOfBirth remarks title tonnage type \
@@ -39,7 +39,7 @@ fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Reads either headerless CSV file. Returns `None` if the text is neither.
+/// Parses `sdn.csv` or `alt.csv`, which have no header. Returns `None` if the text is neither.
 pub(super) fn read_csv(text: &str, warnings: &mut Vec<String>) -> Result<Option<Content>, ListError> {
     let marked = text.trim_end().strip_suffix(END_OF_FILE);
     let rows = || table::rows(marked.unwrap_or(text), b',');
@@ -140,7 +140,7 @@ fn add_remark(entry: &mut Entry, remark: &str) {
     }
 }
 
-/// Whether most aliases refer to entries of this list.
+/// Returns whether most aliases refer to entries of `list`.
 pub(super) fn fits(list: &Watchlist, aliases: &[Alias]) -> bool {
     let ids: BTreeSet<&str> = list.entries.iter().map(|entry| entry.id.as_str()).collect();
     2 * aliases

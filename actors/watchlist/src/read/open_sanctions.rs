@@ -1,11 +1,11 @@
-//! OpenSanctions `targets.simple.csv`.
+//! Parses the OpenSanctions `targets.simple.csv` format.
 
 use super::table::{Header, Table};
 use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 
-/// The columns that are read, then those that name nobody.
+/// The columns that are parsed, followed by those that are safe to ignore because they contain no names.
 pub(super) const COLUMNS: &str = "id schema name aliases identifiers programids dataset lastseen addresses countries \
     birthdate sanctions phones emails firstseen lastchange";
 
@@ -15,7 +15,8 @@ pub(super) fn recognises(header: &Header) -> bool {
         .all(|name| header.position(&[name]).is_some())
 }
 
-/// The format has no publication date; the latest `last_seen` is the date of the export.
+/// Parses the table. The format has no publication date, so the latest `last_seen`, which is the export date, is used
+/// instead.
 pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
     let [id, schema, name, aliases, numbers, programmes, dataset, last_seen] = [
         "id",
@@ -59,7 +60,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
     Ok(Parsed::new(Format::OpenSanctionsCsv, published, entries))
 }
 
-/// A cell with several values is itself a CSV row, separated by semicolons.
+/// Splits a multi-value cell, which is itself a semicolon-separated CSV row.
 fn values(cell: &str) -> Vec<String> {
     if !cell.contains('"') {
         return cell.split(';').map(str::to_owned).collect();

@@ -1,4 +1,4 @@
-//! Local lists of parties, vessels and containers: one entry per row of a CSV file or workbook.
+//! Parses local lists of parties, vessels and containers, with one entry per row of a CSV file or workbook.
 
 use super::cell_names::{Commas, add_further_names};
 use super::cell_numbers::numbers;
@@ -24,7 +24,7 @@ enum Column {
     Programme,
     Address,
     Country,
-    /// Names nobody.
+    /// A column that is ignored because it contains no listed names.
     Remark,
 }
 
@@ -34,11 +34,12 @@ impl Column {
     }
 }
 
-/// The header of the names in OpenSanctions' exports. Beside another column of names, it may mean anything.
+/// The header of the name column in OpenSanctions exports. It is ambiguous, so it is used only if there is no other
+/// name column.
 const CAPTION: &str = "caption";
-/// A shorter part of a cell would match unrelated numbers.
+/// A shorter identifier extracted from part of a cell would match unrelated numbers.
 const MIN_PART: usize = 6;
-/// The errors of a spreadsheet, as it exports them.
+/// The error values that spreadsheets write to exported files.
 const ERRORS: [&str; 12] = [
     "#N/A", "#REF!", "#NAME?", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!", "#ERROR!", "#NV", "#BEZUG!",
     "#WERT!",
@@ -133,7 +134,7 @@ fn column(name: &str) -> Option<Column> {
     find(name).or_else(|| numbered().filter(repeats))
 }
 
-/// Whether a cell is a sign of the header. Words that titles have too are not.
+/// Returns whether a cell with this text indicates the header row. Words that also occur in title rows are excluded.
 pub(super) fn is_column(name: &str) -> bool {
     column(name).is_some_and(|column| !matches!(column, Column::Address | Column::Country | Column::Remark))
 }
@@ -170,7 +171,8 @@ fn has_name(row: &Row, columns: &[Option<Column>]) -> bool {
         .any(|(at, column)| column.is_some_and(Column::is_primary_name) && row.get(at).contains(char::is_alphanumeric))
 }
 
-/// A table without primary names probably has them in a column of text that is not read, unless it lists containers only.
+/// If the table has no primary names, records its first unread text column as their likely location. Tables that list
+/// only containers are exempt.
 fn end_table(unread: &mut Unread, has_names: bool, entries: &[Entry]) {
     let is_container = |entry: &Entry| {
         entry.names.is_empty()
@@ -205,7 +207,7 @@ fn note_lost_value(unread: &mut Unread, prefix: &str, header: &Header, columns: 
     }
 }
 
-/// A row above the header is usually a title, but it may be an entry.
+/// Records a row above the header as unread. Such a row is usually a title, but may be an entry.
 fn note_title(unread: &mut Unread, prefix: &str, row: &Row) {
     unread.note(
         format!("{prefix}line {}, above the header", row.line),
@@ -403,7 +405,8 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &
     }
 }
 
-/// The digits of a number that a program wrote as a quantity: "9000003.0", "9,000,003" or "9.000003E+06".
+/// Recovers the digits of an integer that was exported with number formatting: "9000003.0", "9,000,003" or
+/// "9.000003E+06".
 fn whole_number(text: &str) -> Option<String> {
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let text = text.trim();

@@ -6,15 +6,16 @@ use csv::StringRecord;
 
 use crate::error::ListError;
 
-/// The first separator does not occur in text. It keeps "Acme, Inc." in one cell if the table has a single column.
+/// The candidate separators. The first (0x1F) never occurs in text, so it keeps "Acme, Inc." in one cell of a
+/// single-column table.
 const SEPARATORS: [u8; 5] = [0x1f, b',', b';', b'\t', b'|'];
 /// The header must be within this many rows; a title may precede it.
 const HEADER_ROWS: usize = 20;
 const MAX_COLUMNS: usize = 1_000;
-/// Appended to the text. If it is not read as a row of its own, a quote was left open.
+/// Appended to the input to detect an unclosed quote, which prevents the sentinel from being parsed as a separate row.
 const SENTINEL: &str = "\n\u{1}";
 
-/// A row with its line number, from 1.
+/// A row with its 1-based line number.
 #[derive(Debug, Clone)]
 pub(crate) struct Row {
     pub(crate) line: u64,
@@ -22,7 +23,7 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    /// The trimmed cell, or an empty string if the column or cell is absent.
+    /// Returns the trimmed cell, or an empty string if the column or cell is absent.
     pub(crate) fn get(&self, column: impl Into<Option<usize>>) -> &str {
         column
             .into()
@@ -48,7 +49,7 @@ pub(crate) struct Header {
 }
 
 impl Header {
-    /// The first row with two known column names, or else the first row with one.
+    /// Returns the first row with at least two known column names, or else the first row with one.
     pub(crate) fn find(rows: impl Iterator<Item = Row>, is_known: impl Fn(&str) -> bool) -> Option<Self> {
         let headers = rows
             .take(HEADER_ROWS)
@@ -63,7 +64,7 @@ impl Header {
             .min_by_key(|header| header.known < 2)
     }
 
-    /// The column of the first of these names that is present.
+    /// Returns the column index of the first of `names` that is present.
     pub(crate) fn position(&self, names: &[&str]) -> Option<usize> {
         names
             .iter()
@@ -98,12 +99,12 @@ impl<'t> Table<'t> {
         tables.min_by_key(|table| (std::cmp::Reverse(table.header.known), table.header.row.line))
     }
 
-    /// The non-blank rows below the header.
+    /// Returns the non-blank rows below the header.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Result<Row, ListError>> {
         rows(self.text, self.separator).filter(|row| !row.as_ref().is_ok_and(|row| row.line <= self.header.row.line))
     }
 
-    /// The non-blank rows above the header.
+    /// Returns the non-blank rows above the header.
     pub(crate) fn rows_above(&self) -> impl Iterator<Item = Row> {
         let rows = rows(self.text, self.separator).map_while(Result::ok);
         rows.take_while(|row| row.line < self.header.row.line)
@@ -115,7 +116,7 @@ impl<'t> Table<'t> {
     }
 }
 
-/// The non-blank rows of a text.
+/// Parses the non-blank rows of `text`.
 pub(crate) fn rows(text: &str, separator: u8) -> impl Iterator<Item = Result<Row, ListError>> {
     let mut records = csv::ReaderBuilder::new()
         .has_headers(false)
@@ -124,7 +125,8 @@ pub(crate) fn rows(text: &str, separator: u8) -> impl Iterator<Item = Result<Row
         .from_reader(text.as_bytes().chain(SENTINEL.as_bytes()))
         .into_records()
         .peekable();
-    // The reader's own line numbers ignore blank lines before a row and lag behind after CRLF.
+    // Count lines here, because the `csv` crate's line numbers ignore blank lines before a row and lag behind after
+    // CRLF.
     let (mut line, mut counted) = (1, 0);
     std::iter::from_fn(move || {
         loop {

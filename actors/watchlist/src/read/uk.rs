@@ -1,4 +1,4 @@
-//! The UK Sanctions List, as CSV or XML.
+//! Parses the UK Sanctions List, as CSV or XML.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
 /// Given names come first; the sixth part is the surname, or the whole name of an entity or ship.
 const NAME_COLUMNS: [&str; 6] = ["name1", "name2", "name3", "name4", "name5", "name6"];
 const NAME_ELEMENTS: [&str; 6] = ["Name1", "Name2", "Name3", "Name4", "Name5", "Name6"];
-/// The label, column and element of each kind of number.
+/// The label, CSV column and XML element of each kind of identifier.
 const NUMBERS: [(&str, &str, &str); 5] = [
     ("passport", "passportnumber", "PassportNumber"),
     ("id", "nationalidentifiernumber", "NationalIdentifierNumber"),
@@ -24,7 +24,7 @@ const NUMBERS: [(&str, &str, &str); 5] = [
     ("imo", "imonumber", "IMONumber"),
     ("id", "hullidentificationnumberhin", "HullIdentificationNumber"),
 ];
-/// The columns that are read, then those that name nobody who is listed by that row.
+/// The columns that are parsed, followed by those that are safe to ignore because they never name the listed party.
 pub(super) const COLUMNS: &str = "uniqueid name1 name2 name3 name4 name5 name6 nametype aliasstrength namenonlatinscript \
     regimename designationtype individualentityship addressline* addresspostalcode addresscountry nationalityies \
     currentbelievedflagofship passportnumber nationalidentifiernumber businessregistrationnumbers imonumber \
@@ -49,7 +49,7 @@ pub(super) fn recognises(header: &Header) -> bool {
         .all(|name| header.position(&[name]).is_some())
 }
 
-/// A designation has a row for each combination of its names, addresses and other details.
+/// Parses the CSV format, in which an entry has one row for each combination of its names, addresses and other details.
 pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
     let column = |name| table.header.position(&[name]);
     let [id, name_type, strength, non_latin, regime] = [
@@ -100,7 +100,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
     Ok(Parsed::new(Format::UkCsv, published, entries))
 }
 
-/// Converts a date such as `13-Feb-2026`.
+/// Converts a date such as `13-Feb-2026` to `YYYY-MM-DD`.
 fn report_date(text: &str) -> Option<String> {
     let mut parts = text
         .split(|c: char| !c.is_alphanumeric())
@@ -154,7 +154,8 @@ fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str
     }
 }
 
-/// A field without digits is a remark, such as "UNKNOWN", unless it gives a BIC.
+/// Adds the identifiers in `field`. A field with neither digits nor a BIC is a remark, such as "UNKNOWN", and is
+/// skipped.
 fn add_numbers(entry: &mut Entry, label: &str, field: &str) {
     if field.contains(char::is_numeric) || field.contains("SWIFT") || field.contains("BIC") {
         identifiers::add(entry, label, field);

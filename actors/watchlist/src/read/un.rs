@@ -1,4 +1,4 @@
-//! The UN Security Council consolidated list.
+//! Parses the UN Security Council consolidated list.
 
 use portcullis_documents::xml::Element;
 
@@ -6,7 +6,7 @@ use super::{DateOrder, Parsed, identifiers, iso_date};
 use crate::list::{Entry, EntryKind, Format};
 
 pub(super) const ONCE: &str = "FIRST_NAME SECOND_NAME THIRD_NAME FOURTH_NAME ALIAS_NAME NUMBER";
-/// The other elements that are read, then those that name nobody.
+/// The remaining parsed elements, followed by those that are safe to ignore because they contain no names.
 pub(super) const ELEMENTS: &str = "REFERENCE_NUMBER DATAID NAME_ORIGINAL_SCRIPT QUALITY TYPE_OF_DOCUMENT UN_LIST_TYPE COMMENTS1 \
     STREET ZIP_CODE CITY STATE_PROVINCE COUNTRY VALUE \
     CITY_OF_BIRTH CITY_OF_ISSUE COUNTRY_OF_BIRTH COUNTRY_OF_ISSUE DATE DATE_OF_BIRTH DATE_OF_ISSUE FROM_YEAR GENDER \
@@ -64,7 +64,8 @@ fn entry(element: &Element<'_>, kind: EntryKind) -> Entry {
     entry
 }
 
-/// An alias field can hold several names, separated by semicolons, and a note or further spellings in parentheses.
+/// Adds the names in an alias field. The field can hold several semicolon-separated names, followed by a note or
+/// alternative spellings in parentheses.
 fn add_alias(entry: &mut Entry, field: &str, weak: bool) {
     let parts = field
         .trim_end_matches(',')

@@ -1,4 +1,4 @@
-//! Accounts for the columns and elements that a reader does not use.
+//! Tracks the columns and elements that a parser ignores, so that no listed name is dropped silently.
 
 use portcullis_documents::unread::{Account, Relevance};
 use portcullis_documents::xml::Element;
@@ -7,34 +7,35 @@ use super::quoted;
 use super::table::{Header, Row, fold};
 use crate::error::ListError;
 
-/// Parts of headers that announce names or aliases.
+/// Header substrings that indicate a column of names or aliases.
 const NAME_PARTS: &str =
     "name alias knownas spelling translit tradingas doingbusiness bezeichnung firma nombre denominat naam nazwa";
-/// Whole words that do.
+/// Header words that indicate a column of names, but only as whole words.
 const NAME_WORDS: &str = "aka akas fka dba nom noms nome formerly";
-/// Parts of headers that announce the name of something that is not listed.
+/// Header substrings that indicate the name of something other than a listed party, as in "List name".
 const OTHER_NAMES: &str =
     "list regime program source file user officer country city street port type strength quality language";
-/// The most distinct places that are reported.
+/// The maximum number of distinct locations that are reported.
 const MAX_PLACES: usize = 100;
 
-/// The places of a file that have content and were not read.
+/// The locations in a file whose content the parser ignored.
 #[derive(Default)]
 pub(super) struct Unread {
     account: Account<String>,
     places: Vec<String>,
-    /// The first column whose header announces names.
+    /// The first unread column whose header indicates names.
     pub(super) names: Option<String>,
-    /// The first column of the current table with words in it.
+    /// The first unread column of the current table that contains words.
     pub(super) text: Option<String>,
-    /// The same in a table without primary names.
+    /// The first unread text column of a table without primary names.
     pub(super) instead_of_names: Option<String>,
-    /// The first cell that should have a name or an identifier, and has lost its value.
+    /// The error for the first name or identifier cell that holds a spreadsheet error, a date or an uncalculated
+    /// formula.
     pub(super) lost_value: Option<ListError>,
 }
 
 impl Unread {
-    /// Registers content that is not used.
+    /// Records that `content` at `location` was ignored.
     pub(super) fn note(&mut self, place: String, content: &str) {
         if self.places.len() < MAX_PLACES && !self.places.contains(&place) {
             self.places.push(place.clone());
@@ -44,7 +45,8 @@ impl Unread {
         }
     }
 
-    /// Registers the cells of a row that are outside the columns which the reader uses or knows to be irrelevant.
+    /// Records the cells of `row` in unknown columns. `known` flags the columns that are parsed or deliberately
+    /// ignored.
     pub(super) fn row(&mut self, prefix: &str, header: &Header, known: &[bool], row: &Row) {
         for (at, cell) in row.cells.iter().enumerate() {
             if known.get(at) == Some(&true) || !cell.contains(char::is_alphanumeric) {
@@ -65,7 +67,8 @@ impl Unread {
         }
     }
 
-    /// Registers the text of the elements that are not `known`, and of each repetition of one that is read only `once`.
+    /// Records the text of unknown elements, and of repeated `singletons`, which are parsed only once per parent.
+    /// `known` and `singletons` are space-separated element names.
     pub(super) fn elements(&mut self, root: &Element<'_>, known: &str, once: &str) {
         let [known, once] = [known, once].map(|names| Vec::from_iter(names.split_whitespace()));
         for parent in root.all() {
@@ -94,6 +97,6 @@ fn announces_names(title: &str) -> bool {
     let words = title.replace(['.', '/'], "").to_lowercase();
     let mut words = words.split(|c: char| !c.is_alphabetic());
     let is_name = has(NAME_PARTS) || words.any(|word| NAME_WORDS.split(' ').any(|other| other == word));
-    // "Importer name" and "Listed name" have "port" and "list" in them.
+    // "Importer name" and "Listed name" are name columns, although they contain "port" and "list".
     is_name && (!has(OTHER_NAMES) || has("porter listed"))
 }

@@ -1,4 +1,4 @@
-//! The US Consolidated Screening List, `consolidated.csv`.
+//! Parses the US Consolidated Screening List, `consolidated.csv`.
 
 use super::cell_names::{Commas, add_further_names, is_inverted};
 use super::table::{Header, Table};
@@ -6,7 +6,7 @@ use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
 use crate::error::ListError;
 use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAX_NAME_CHARS};
 
-/// The columns that are read, then those that name nobody who is listed by that row.
+/// The columns that are parsed, followed by those that are safe to ignore because they never name the listed party.
 pub(super) const COLUMNS: &str = "id source entitynumber type programs name altnames ids callsign addresses citizenships \
     nationalities vesselflag \
     title federalregisternotice startdate enddate standardorder licenserequirement licensepolicy vesseltype grosstonnage \
@@ -31,7 +31,7 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
         let mut entry = Entry::new(id.unwrap_or_default(), kind);
         values(name).for_each(|name| entry.add_name(without_successors(name), false));
-        // Only the Treasury always separates aliases with semicolons.
+        // The Treasury always separates aliases with semicolons; other agencies may use commas.
         let may_be_list = !row.get(source).contains("Treasury");
         for alias in values(aliases).map(without_successors) {
             let is_list =
@@ -76,7 +76,7 @@ fn without_successors(name: &str) -> &str {
     name[..end.unwrap_or(name.len())].trim_end_matches([' ', ','])
 }
 
-/// Reads a document's type, number, country and dates, which commas separate.
+/// Adds the identifier from a comma-separated list of a document's type, number, country and dates.
 fn add_number(entry: &mut Entry, text: &str) {
     let parts = text.split(',').map(str::trim);
     let is_value = |part: &&str| match part.contains(|c: char| c.is_ascii_digit()) {

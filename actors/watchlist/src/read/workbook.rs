@@ -11,12 +11,12 @@ use super::{check_limit, quoted};
 use crate::error::ListError;
 use crate::list::MAX_FILE_BYTES;
 
-/// Includes the empty cells before a row's last value.
+/// The maximum number of cells in a workbook, including empty cells before a row's last value.
 const MAX_CELLS: usize = 16_000_000;
 const MAX_SHEETS: usize = 256;
-/// Stands for an error, a date, or a formula that was saved without its result.
+/// The placeholder for an error, a date, or a formula that was saved without its result.
 pub(super) const NO_TEXT: &str = "\u{fffc}";
-/// Spreadsheets keep 15 digits of a number.
+/// Spreadsheets store 15 significant digits, so numbers this large may have been rounded.
 const ROUNDED_FROM: f64 = 1e15;
 const MAX_FORMAT_BYTES: usize = 100;
 
@@ -38,10 +38,11 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
             Err(XlsxError::NotAWorksheet(_)) => continue,
             reader => reader.map_err(damaged)?,
         };
-        // The reader gives either formulas or styles, so it takes two passes. The second reports any damage.
+        // The cell reader returns either formulas or styles, so two passes are needed. Read errors are reported by the
+        // second pass.
         let mut uncalculated = BTreeSet::new();
         while let Ok(Some(cell)) = reader.next_cell_with_formula_metadata() {
-            // Programs that do not calculate save no result, or 0.
+            // Writers that do not evaluate formulas save either no result or 0.
             if cell.formula.is_some() && matches!(cell.value, DataRef::Empty | DataRef::Float(0.0)) {
                 uncalculated.insert(cell.pos);
             }
@@ -106,7 +107,7 @@ pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<She
     Ok(sheets)
 }
 
-/// A whole number with the leading zeros and the letters that a format such as `"DE"000-000` gives it.
+/// Formats an integer with the leading zeros and literal letters of a number format such as `"DE"000-000`.
 fn displayed(digits: &str, format: &str) -> Option<String> {
     if format.len() > MAX_FORMAT_BYTES || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;

@@ -1,10 +1,10 @@
-//! Cells with several values, or with none, in every format.
+//! Tests of multi-value, blank and unreadable cells in every format.
 
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, ListError, read_list, read_stored_lists};
 
 use crate::fixtures::*;
 
-/// One company in each format that has a field for its number.
+/// Returns a list with this name and identifier in each format that has an identifier field.
 fn in_every_format(name: &str, number: &str) -> [String; 9] {
     [
         format!("Name,Tax ID\n\"{name}\",\"{number}\"\n"),
@@ -180,7 +180,7 @@ fn a_foreign_layout_gives_its_names_or_is_refused() {
     }
 }
 
-/// A workbook whose only entry has this cell in a second column.
+/// Returns a workbook with one entry, whose second column contains `cell`.
 fn with_cell(header: &str, cell: &str) -> Vec<u8> {
     let text = |at: &str, text: &str| format!(r#"<c r="{at}" t="inlineStr"><is><t>{text}</t></is></c>"#);
     let (header, name) = (text("A1", "Name") + &text("B1", header), text("A2", "Zarvenko"));

@@ -1,4 +1,4 @@
-//! Chance matches, the details that support them, and the curve by threshold.
+//! Tests of chance matches, corroborating details, and the threshold curve.
 
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, ListError, read_list, threshold_curve};
 

@@ -61,7 +61,7 @@ pub(crate) const US_CSV: &str = "_id,source,type,programs,name,addresses,alt_nam
 pub(crate) const PLAIN: &str = "Company Name,Vessel,IMO No.,Container number,EORI,AKA,Reason\n\
 \"Zärvenko, Sons\",,,,DE 123,Zarvo; Brellik,fraud\n,Quillon Star,IMO 9000003\n,,,fldu 000050-4,,,tip-off\n";
 
-/// A workbook with one sheet for each text, whose cells are separated by commas.
+/// Builds an xlsx workbook with one sheet per string. Rows are lines of comma-separated cells.
 pub(crate) fn workbook(sheets: &[&str]) -> Vec<u8> {
     let rows = |sheet: &&str| {
         let cell = |(text, column): (&str, char), row: usize| match text.parse::<u32>() {
@@ -113,7 +113,7 @@ pub(crate) fn workbook_of_xml(sheets: &[Vec<u8>]) -> Vec<u8> {
     zip.finish().unwrap().into_inner()
 }
 
-/// Xorshift with a non-zero seed.
+/// A xorshift random number generator. The seed must be non-zero.
 pub(crate) struct Random(pub(crate) u64);
 
 impl Random {

@@ -1,4 +1,4 @@
-//! Seeded mutation tests: no input may cause a panic.
+//! Seeded fuzz tests: no input may cause a panic.
 
 use portcullis_watchlist::{Index, evaluate_pairs, read_list, read_lists};
 

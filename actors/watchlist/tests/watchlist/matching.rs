@@ -1,4 +1,4 @@
-//! Name and identifier matching, the index, and the evaluation.
+//! Tests of name and identifier matching, the index, and evaluation on labelled pairs.
 
 use portcullis_watchlist::EntryKind::{Organisation, Party, Person, Vessel};
 use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, MatchedOn, QueryError, compare_names, evaluate_pairs, read_list};
@@ -344,7 +344,7 @@ fn a_name_is_found_at_any_place_of_a_long_text() {
     }
 }
 
-/// A name from a small vocabulary, so that every matching rule applies often.
+/// Returns a random name from a small vocabulary, so that every matching rule applies often.
 fn random_name(random: &mut Random) -> String {
     const WORDS: &str = "zarvenko sarwenko zarvenka zarvnko zarv. Зарвенко zar venko mirko merku mirk m. m z t tolvane \
         tolvanesi tolvnaesi mt zmt mz karim كريم krim al the ltd s.a. co joint stock company group trading trading. \

@@ -1,10 +1,10 @@
-//! Reading each format, and rejecting damaged files.
+//! Tests of parsing each format and rejecting damaged files.
 
 use portcullis_watchlist::{Format, ListError, MAX_FILE_BYTES, Watchlist, read_list, read_lists, suspicious_shrinkage};
 
 use crate::fixtures::*;
 
-/// One line per entry; `~` marks a weak alias.
+/// Formats each entry as one line. `~` marks a weak alias.
 fn summary(list: &Watchlist) -> Vec<String> {
     let entries = list.entries.iter().map(|entry| {
         let names = entry

@@ -1,13 +1,13 @@
-//! A name anywhere in a file is screened or reported.
+//! Tests that a name anywhere in a file is either screened or reported as unread.
 
 use portcullis_watchlist::{ListError, read_list, read_stored_lists};
 
 use crate::fixtures::*;
 
-/// Columns and elements that describe an entry, and never name one.
+/// Substrings that identify metadata columns and elements, which never contain a listed name.
 const DESCRIPTIVE: &str = "date type updated strength category quality seen dataset";
 
-/// Whether the planted word is in the list that was read, or the reader has said something.
+/// Returns whether parsing `modified` fails, changes the warnings, or yields a list that contains the injected `word`.
 fn is_used_or_reported(original: &[u8], planted: &[u8], word: &str) -> bool {
     let known = read_list(original).unwrap().warnings;
     read_list(planted).ok().is_none_or(|list| {
@@ -46,7 +46,7 @@ fn a_name_in_any_cell_of_a_table_is_used_or_reported() {
         let rows = Vec::from_iter(records.map(|row| Vec::from_iter(row.unwrap().iter().map(str::to_owned))));
         let top = usize::from(text == UK_CSV);
         let width = rows[top].len();
-        // Each column, then further ones: unknown, repeated, and without a header.
+        // Inject into each existing column, then into an extra column with an unknown, duplicate or empty header.
         let further = ["Owner", "Other spellings", "", &rows[top][width / 2], "Name"].map(|title| (width, title));
         let places = rows[top].iter().map(String::as_str).enumerate().chain(further);
         for (column, title) in places.filter(|(_, title)| !is_descriptive(title)) {
