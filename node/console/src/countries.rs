@@ -1,4 +1,4 @@
-//! Countries by their English and German names.
+//! Maps between country codes and their English and German names.
 
 use any_ascii::any_ascii;
 
@@ -10,7 +10,7 @@ fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
         .filter_map(|line| line.split_once(';'))
 }
 
-/// The name in the reader's language.
+/// Returns the country's name in the user's language.
 pub(crate) fn name(code: &str) -> Option<&'static str> {
     all()
         .find(|(known, _)| *known == code)?
@@ -19,7 +19,7 @@ pub(crate) fn name(code: &str) -> Option<&'static str> {
         .nth(language() as usize)
 }
 
-/// The codes of a list of names and codes. The error is a sentence for the reader.
+/// Parses a list of country names or codes into codes. The error is a user-facing message.
 pub(crate) fn codes(list: &str) -> Result<Vec<String>, String> {
     let mut codes = Vec::new();
     for item in list.split([',', ';']).map(str::trim).filter(|item| !item.is_empty()) {
@@ -40,7 +40,7 @@ pub(crate) fn codes(list: &str) -> Result<Vec<String>, String> {
     Ok(codes)
 }
 
-/// Any two letters are a code, because declarations also have unassigned ones.
+/// Parses a country name or code. Accepts any two letters as a code, because declarations also use unassigned codes.
 fn code(text: &str) -> Option<String> {
     let letters = |name: &str| {
         let name = any_ascii(name)
@@ -49,7 +49,7 @@ fn code(text: &str) -> Option<String> {
             .replace("saint ", "st");
         name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "")
     };
-    // "CU BA" is Cuba and Bosnia.
+    // "CU BA" is two codes (Cuba and Bosnia), not the name "Cuba".
     if text.contains(' ') && text.split_whitespace().all(|word| word.len() == 2) {
         return None;
     }

@@ -1,4 +1,4 @@
-//! The decision panel of a case: what has been decided, what is outstanding, and the form to sign.
+//! The decision panel of a case: earlier rulings, open release conditions and the decision form.
 
 mod actions;
 mod contradiction;
@@ -21,16 +21,16 @@ use crate::selection::counts_as;
 use crate::words::{person, ruling, span, stage};
 use crate::{gate, targeting, verdict};
 
-/// The longest text that fits into the API's reason beside a standard one.
+/// Leaves room for a standard reason within the API's length limit for reasons.
 const WORDS_MAX: usize = 440;
 
-/// A logged reason, with its standard part in the reader's language.
+/// Translates the standard prefix of a logged reason into the user's language.
 pub(crate) fn reason(text: &str) -> String {
     let (chosen, words) = text.split_at(text.find(": ").unwrap_or(text.len()));
     standard(chosen).map_or_else(|| text.to_owned(), |known| known.shown + words)
 }
 
-/// An officer's ruling as a sentence.
+/// Renders an officer's ruling as a sentence.
 pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
     let who = html! { b { (person(&one.by)) } };
     phrase!(
@@ -41,7 +41,8 @@ pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
     )
 }
 
-/// What the officer may decide, or why there is nothing to decide. `sent` is a refused form, and `entry` the latest one that the page shows.
+/// Renders the decision form, or explains why there is nothing to decide. `submitted` holds the values of a rejected
+/// form, and `entry` is the latest log entry that the page shows.
 pub(crate) async fn panel(
     api: &ApiClient,
     frame: &Frame,
@@ -56,7 +57,7 @@ pub(crate) async fn panel(
             inspection: case.number,
             ..pb::GetSelectionRequest::default()
         };
-        // Without it the form offers more than applies, and the ledger refuses that.
+        // If this call fails, the form offers actions that do not apply, which the ledger refuses.
         if let Ok(found) = api.targeting().get_selection(request).await {
             selection = found.into_inner();
         }
@@ -70,7 +71,7 @@ pub(crate) async fn panel(
     let ruled = has_ruled(frame, case);
     let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
     let taken = reserved.filter(|reserved| !frame.is_me(&reserved.by));
-    // The rulings that take two officers, unless the reader is the second or third.
+    // Matches the rulings that need four-eyes approval, unless the user is the second or third officer.
     let takes_two = |action: &Action| {
         let mut rules = policy.two_officers.iter();
         let by_policy = rules.any(|one| counts_as(case, one.concluded()) && action.ruling() == Some(one.ruling()));
@@ -150,7 +151,7 @@ fn is_requested(approvals: &[pb::PendingApproval], action: Action) -> bool {
     approvals.iter().any(|one| one.action == action.value())
 }
 
-/// The confirmation after signing, with the way to the next case.
+/// Renders the confirmation after signing, with a button for the next case.
 fn signed(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
     let text = match frame.parameter("signed") {
         "done" => say!("signed-done"),
@@ -161,12 +162,12 @@ fn signed(frame: &Frame, case: &pb::Inspection) -> Option<Markup> {
     Some(html! { p.signed role="status" { (text) } (handover::next_button(frame, case.number, true)) })
 }
 
-/// Without authentication, one browser can stand in for several officers.
+/// Renders a link to switch officers. Without authentication, one browser can act as several officers.
 fn change_officer(frame: &Frame, case: &pb::Inspection) -> Markup {
     html! { @if frame.name.is_empty() { " " a href=(format!("/me?back=/case/{}", case.number)) { (say!("change-officer")) } } }
 }
 
-/// The rulings so far, and the requests that wait for a second officer.
+/// Renders earlier rulings and the requests that await a second officer.
 fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
     html! {
         @if let Some(exercise) = &case.exercise { (revealed(exercise, !case.adjudications.is_empty())) }
@@ -191,7 +192,7 @@ fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionRes
     }
 }
 
-/// What prevents a release, and the way to the examination.
+/// Renders the condition that blocks a release, and a link to the examination.
 fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Markup {
     let due = examination_due(selection);
     let held = case.stage() == pb::Stage::Held && !case.adjudications.is_empty() && case.exercise.is_none();
@@ -207,7 +208,7 @@ fn outstanding(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectio
     }
 }
 
-/// That it is an exercise, and what is in it once somebody has decided.
+/// Marks the case as an exercise, and reveals the ground truth once it is decided.
 fn revealed(exercise: &pb::Exercise, decided: bool) -> Markup {
     html! {
         p.exercise {
@@ -222,7 +223,7 @@ fn revealed(exercise: &pb::Exercise, decided: bool) -> Markup {
     }
 }
 
-/// `two` are the rulings that need another officer after this one.
+/// Renders the decision form. `four_eyes` lists the rulings that need another officer after this user.
 fn form(
     frame: &Frame,
     case: &pb::Inspection,
@@ -243,7 +244,7 @@ fn form(
             (request_field())
             input type="hidden" name="facts" value=(case.facts);
             input type="hidden" name="since" value=(entry);
-            // The summary page words the effect by these.
+            // The confirmation page uses these fields to describe the effect of signing.
             input type="hidden" name="first" value=(values(two));
             input type="hidden" name="second" value=(values(&second));
             fieldset.choose {
@@ -294,7 +295,7 @@ fn form(
     }
 }
 
-/// What a script shows before it sends the form. Without one there is a page in between.
+/// Renders the dialog shown before the form is submitted. Without JavaScript, a confirmation page replaces it.
 fn signature(container: &str, overridden: Option<&str>) -> Markup {
     html! {
         dialog #sign aria-labelledby="sign-title" {

@@ -1,4 +1,4 @@
-//! What is declared: goods, dangerous goods and the container itself.
+//! Renders a case's declaration: goods, dangerous goods and container details.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::score_breakdown::adds;
 use crate::verdict::finding;
 use crate::words::number;
 
-/// Goods items on the first screen; the others are folded.
+/// Further goods items are collapsed.
 const SHOWN: usize = 2;
 
 fn kilograms(grams: Option<u64>) -> String {
@@ -20,7 +20,7 @@ fn kilograms(grams: Option<u64>) -> String {
         .unwrap_or_default()
 }
 
-/// The UN numbers of all goods items, as an entry of a list of facts.
+/// Renders the UN numbers of all goods items as a definition list entry.
 pub(crate) fn dangerous(case: &pb::Inspection) -> Markup {
     let items = case.manifest.iter().flat_map(|manifest| &manifest.goods);
     let numbers: BTreeSet<u32> = items.filter_map(|item| item.dangerous_goods).collect();
@@ -79,7 +79,7 @@ fn table(items: &[pb::GoodsItem]) -> Markup {
     }
 }
 
-/// The rest of the declaration, and what was found in it.
+/// Renders the remaining fields of the declaration, and its findings.
 pub(crate) fn details(case: &pb::Inspection) -> Markup {
     let Some(manifest) = &case.manifest else {
         return Markup::default();

@@ -66,7 +66,7 @@ fn kind(report: &pb::ContainerReport) -> String {
     say!("documents-kind", kind = &report.kind)
 }
 
-/// The report or withdrawn cause that an event of the timeline is about.
+/// Returns the name of the report or removed cause that a timeline event refers to.
 pub(crate) fn subject(event: &pb::Event) -> Option<String> {
     match event.details.as_ref()? {
         Details::Reported(one) => one.report.as_ref().map(kind),

@@ -1,4 +1,4 @@
-//! What the detectors other than the X-ray scanners measured and found.
+//! Renders the measurements and findings of all detectors except the X-ray scanners.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -14,7 +14,7 @@ use crate::{charts, readings};
 
 type Chart = fn(&[Content]) -> Option<Markup>;
 
-/// One section for each detector, with a chart where its readings tell a person something.
+/// Renders one section per detector, with a chart if its modality has one.
 pub(crate) async fn all(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let wide = |one: &pb::Evidence| matches!(one.modality(), pb::Modality::Radiation | pb::Modality::Trace);
     let mut others: Vec<_> = measured(case).filter(|one| !is_image(one.modality())).collect();
@@ -30,7 +30,7 @@ pub(crate) async fn all(api: &ApiClient, case: &pb::Inspection) -> Markup {
     }
 }
 
-/// The chart for the readings of a detector, if it has one.
+/// Returns the chart renderer for the evidence's modality, if any.
 pub(crate) fn chart_of(evidence: &pb::Evidence) -> Option<Chart> {
     let draw: Chart = match evidence.modality() {
         pb::Modality::Radiation => charts::radiation,
@@ -67,7 +67,8 @@ pub(crate) fn section(case: &pb::Inspection, evidence: &pb::Evidence, chart: &Ma
     }
 }
 
-/// The findings about the container; model terms and remarks on the data are folded. Marks have their own table.
+/// Renders the findings about the container. Model terms and data quality notes are collapsed. Anomalies marked on the
+/// image are omitted, because they have their own table.
 pub(crate) fn findings(noted: &[pb::NotedFinding]) -> Markup {
     let list = |found: &[&pb::Finding]| html! { ul.notes.s { @for one in found { li { (finding(one)) } } } };
     let found = noted.iter().filter_map(|one| one.finding.as_ref());

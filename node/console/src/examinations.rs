@@ -1,4 +1,4 @@
-//! Physical examinations, laid out for a phone or tablet: the work list, where to look, photos and the result.
+//! Pages for physical examinations, laid out for a phone or tablet: the work list, the briefing, photos and the result.
 
 mod air_form;
 mod briefing;
@@ -39,16 +39,16 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/examinations/{inspection}/photos/{photo}", get(photos::get))
 }
 
-/// An inspection's examinations, for other pages.
+/// An inspection's examinations, rendered for embedding in other pages.
 #[derive(Default)]
 pub(crate) struct Records {
     /// The records and photos.
     pub(crate) section: Markup,
-    /// The finds in a line.
+    /// A one-line summary of the finds.
     pub(crate) finds: String,
 }
 
-/// Empty if the inspection has no records or photos, or the reader may not see them.
+/// Loads and renders the records and photos. The result is empty if there are none or the user lacks permission.
 pub(crate) async fn records(api: &ApiClient, frame: &Frame, inspection: u64) -> Records {
     if !frame.may(READ) {
         return Records::default();
@@ -137,15 +137,15 @@ async fn refer(
     }
 }
 
-/// What an officer can do next.
+/// The next step available to an officer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Step {
     Record,
-    /// It has a record, which can be corrected.
+    /// A record exists and can be corrected.
     Correct,
-    /// It is due for an examination after its lane pass.
+    /// The examination is due after the container's lane pass.
     AwaitScan,
-    /// It is not held, so it needs a referral first.
+    /// The container is not held, so it needs a referral first.
     Refer,
     Withdrawn,
     Closed,
@@ -183,7 +183,8 @@ async fn load(
     ))
 }
 
-/// The form in the mode in which it was sent. A write that did land must not come back as a correction under its request id.
+/// Re-renders the form in the mode in which it was submitted. If the write did succeed, a retry with the same request
+/// id must not turn into a correction.
 fn as_sent(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
     let form = result::form(frame, inspection, draft, &[], !draft.get("corrects").is_empty());
     form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
@@ -196,7 +197,7 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent:
     if let Some(draft) = sent.filter(|draft| draft.is_interrupted()) {
         return as_sent(frame, inspection, draft);
     }
-    // Without a leader, what this node knows is better than nothing.
+    // Without a leader, fall back to this node's local state.
     let found = match load(api, inspection, FRESH).await {
         Err(status) if status.code() == Code::Unavailable => load(api, inspection, pb::Consistency::Local.into()).await,
         found => found,
@@ -238,7 +239,7 @@ async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent:
     frame.page(View::Examinations, &title, "", &content)
 }
 
-/// The threat families that the active policy defines; none if it cannot be read.
+/// Returns the active policy's custom threat families, or an empty list if the policy cannot be read.
 async fn custom_families(api: &ApiClient) -> Vec<String> {
     let found = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
     let policy = found.ok().and_then(|found| found.into_inner().policy);

@@ -1,6 +1,6 @@
-//! What a browser sends with a form.
+//! Submitted form data.
 
-/// Fields and their values, as they came. What is missing is empty.
+/// Field names and values in submission order. A missing field reads as an empty string.
 #[derive(Debug, Default)]
 pub(crate) struct Fields(pub(crate) Vec<(String, String)>);
 

@@ -1,4 +1,4 @@
-//! What all pages have in common: the reader, the top bar, the notices, and error pages.
+//! The layout and context shared by all pages: the current user, the top bar, banners and error pages.
 
 mod banners;
 pub(crate) mod claimed;
@@ -32,10 +32,11 @@ pub(crate) const STYLE: &str = concat!(
 );
 
 const STATUS: &str = "ClusterService/GetStatus";
-/// The page that ends a freeze.
+/// The page for lifting a recovery freeze.
 pub(crate) const RECOVERY: &str = "/recovery";
 
-/// Stands in for the status that the roles of other agencies may not read. Those roles exist from cluster version 4 on.
+/// Builds a substitute status for other agencies' roles, which may not call `GetStatus`. Those roles exist since
+/// cluster version 4.
 async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::GetStatusResponse {
     let recovery = api.recovery().get_recovery(pb::GetRecoveryRequest::default()).await;
     pb::GetStatusResponse {
@@ -48,33 +49,34 @@ async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::Get
     }
 }
 
-/// What every page shows around its content.
+/// The per-request page context: the user, their permissions and the cluster status. Renders the layout around a page's
+/// content.
 #[derive(Debug, Default)]
 pub(crate) struct Frame {
-    /// The proved name; empty where everybody may do everything.
+    /// The authenticated name. Empty if authentication is disabled.
     pub(crate) name: String,
-    /// Without authentication, the name that the reader last typed; else empty.
+    /// The name that the user last entered. Empty if authentication is enabled.
     claimed: String,
-    /// The roles of that name.
+    /// The user's roles.
     pub(crate) grants: Vec<pb::Grant>,
-    /// Other names that count as the reader in four-eyes rules.
+    /// Other names that count as this user for four-eyes approval.
     pub(crate) same_person: Vec<String>,
-    /// None without a local account.
+    /// `None` if the user has no local account.
     pub(crate) recovery_codes_left: Option<u32>,
-    /// What it may call.
+    /// The API methods that the user may call.
     methods: Vec<String>,
     can_leave: bool,
     pub(crate) status: pb::GetStatusResponse,
     alarms: Vec<pb::Alarm>,
-    /// The page that was asked for.
+    /// The request path.
     address: String,
-    /// Its query string, and the same decoded.
+    /// The raw query string. `parameters` holds its decoded form.
     query: String,
     parameters: Fields,
 }
 
 impl Frame {
-    /// Asks the node; a response where there is no page for whoever asks.
+    /// Loads the context from the node. The error is a login redirect or an error page.
     async fn load(api: &ApiClient, request: &Parts) -> Result<Self, Response> {
         let about = api.login().get_login(pb::GetLoginRequest {}).await;
         let about = about.map_err(|status| failed(&status))?.into_inner();
@@ -90,14 +92,14 @@ impl Frame {
             }
         };
         crate::language::at(&status.time_zone);
-        // A cluster of version 1 has none, and not everybody may see them.
+        // Version 1 clusters have no alarms, and some roles may not list them.
         let mut alarms = Vec::new();
         if may("AlarmService/ListAlarms") {
             let listed = api.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
             alarms = listed.map(|listed| listed.into_inner().alarms).unwrap_or_default();
         }
         banners::sort(&mut alarms);
-        // The response to a form cannot be opened again.
+        // Only GET requests have a URI that can be linked back to.
         let uri = match request.method {
             Method::GET => request.uri.clone(),
             _ => Uri::default(),
@@ -122,7 +124,7 @@ impl Frame {
         })
     }
 
-    /// A reader with these permissions, in a cluster of version 3.
+    /// Creates a frame for a user who may call `methods`, in a version 3 cluster.
     #[cfg(test)]
     pub(crate) fn of(name: &str, methods: &[&str]) -> Self {
         Self {
@@ -136,7 +138,7 @@ impl Frame {
         }
     }
 
-    /// The reader's name, authenticated or claimed; empty if it is not known yet.
+    /// Returns the user's authenticated or claimed name, or an empty string if it is not known yet.
     pub(crate) fn officer(&self) -> &str {
         if self.name.is_empty() {
             &self.claimed
@@ -145,34 +147,34 @@ impl Frame {
         }
     }
 
-    /// Whether a principal in the log is the reader.
+    /// Returns whether the logged principal `by` is the current user.
     pub(crate) fn is_me(&self, by: &str) -> bool {
         // The node prefixes a claimed name that looks like an authenticated one.
         let claimed = by.strip_prefix("claimed/").filter(|_| self.name.is_empty());
         !by.is_empty() && (by == self.officer() || claimed == Some(self.officer()))
     }
 
-    /// Whether another name counts as the reader, who therefore cannot be its second officer.
+    /// Returns whether `by` is another name of the current user, who therefore cannot act as its second officer.
     pub(crate) fn counts_as(&self, by: &str) -> bool {
         self.same_person.iter().any(|name| name == by)
     }
 
-    /// Explains that; empty for an independent name.
+    /// Renders a notice if `by` counts as the same person as the current user.
     pub(crate) fn same_person_notice(&self, by: &str) -> Markup {
         html! { @if self.counts_as(by) { p.m { (say!("same-person", who = person(by))) } } }
     }
 
-    /// The form field `officer`, which only a node without authentication needs.
+    /// Renders the `officer` form field if authentication is disabled.
     pub(crate) fn name_field(&self) -> Markup {
         html! { @if self.name.is_empty() { (claimed::field(&self.claimed)) } }
     }
 
-    /// A parameter in the page's address; empty if it is absent.
+    /// Returns a query parameter, or an empty string if it is absent.
     pub(crate) fn parameter(&self, name: &str) -> &str {
         self.parameters.get(name)
     }
 
-    /// The page's path and query; for an update, the path of the page that it updates.
+    /// Returns the page's path and query. For a live update, returns those of the page being updated.
     fn here(&self) -> String {
         match self.query.as_str() {
             _ if self.address == "/live/frame" => "/".to_owned(),
@@ -181,12 +183,12 @@ impl Frame {
         }
     }
 
-    /// Whether to offer what this method of the contract does.
+    /// Returns whether the user may call this API method.
     pub(crate) fn may(&self, method: &str) -> bool {
         self.methods.iter().any(|one| one == method)
     }
 
-    /// Whether the reader's officer roles cover a terminal.
+    /// Returns whether the user has an officer role for `terminal`.
     pub(crate) fn decides_at(&self, terminal: &str) -> bool {
         let covers = |grant: &pb::Grant| {
             matches!(grant.role(), pb::Role::Officer | pb::Role::SeniorOfficer)
@@ -195,7 +197,7 @@ impl Frame {
         self.name.is_empty() || self.grants.iter().any(covers)
     }
 
-    /// Whether the reader has a role that places and lifts this agency's holds.
+    /// Returns whether the user has a role that can place and lift this agency's holds.
     pub(crate) fn acts_for(&self, agency: pb::Agency) -> bool {
         let fits = |grant: &pb::Grant| match agency {
             pb::Agency::FoodSafety => grant.role() == pb::Role::FoodSafety,
@@ -207,28 +209,28 @@ impl Frame {
         self.name.is_empty() || self.grants.iter().any(fits)
     }
 
-    /// Whether the port's clock is that of a simulation.
+    /// Returns whether the port's clock runs at a simulated speed.
     pub(crate) fn is_simulated(&self) -> bool {
         self.status.port_speed_permille != 1000
     }
 
-    /// Whether the reader has a customs role, and so may know why containers are stopped.
+    /// Returns whether the user has a customs role, and so may see why containers are stopped.
     pub(crate) fn is_customs(&self) -> bool {
         self.may("CaseworkService/GetCasework")
     }
 
-    /// The port's clock.
+    /// Returns the port's time in milliseconds.
     pub(crate) fn now(&self) -> u64 {
         self.status.port_time_ms
     }
 
-    /// How many containers are at one of these stages.
+    /// Returns the number of containers in any of `stages`.
     pub(crate) fn count(&self, stages: &[pb::Stage]) -> u64 {
         let counts = self.status.stages.iter().filter(|one| stages.contains(&one.stage()));
         counts.map(|one| one.count).sum()
     }
 
-    /// A page. `live` is where its parts come from that change while it is open.
+    /// Renders `content` as a full page. `live_url` serves the fragments that are refreshed while the page is open.
     pub(crate) fn page(&self, view: View, title: &str, live: &str, content: &Markup) -> Response {
         let sought = if view == View::Search { self.parameter("q") } else { "" };
         let content = html! {
@@ -267,15 +269,15 @@ impl Frame {
         page(title, live, &content).into_response()
     }
 
-    /// What changes on every page.
+    /// Renders the fragments that are refreshed on every page: the clock, badges and banners.
     pub(crate) fn live(&self) -> Markup {
         html! { (self.stamp()) (self.badge(View::Queue)) (self.badge(View::Alarms)) (banners::trouble(self)) }
     }
 
-    /// The number behind a view's name.
+    /// Renders the count shown after a view's name.
     fn badge(&self, view: View) -> Markup {
         let (id, count) = match view {
-            // The status then counts every released container as under review.
+            // During a freeze, the status counts every released container as under review.
             View::Queue if self.status.frozen => ("queue-count", 0),
             View::Queue => (
                 "queue-count",
@@ -301,7 +303,7 @@ impl Frame {
         &self.alarms
     }
 
-    /// Who asks for a change. `request` is what the form came with, so that sending it twice does it once.
+    /// Builds the context of a write request. `request_id` comes from the form, which makes resubmission idempotent.
     pub(crate) fn context(&self, request: &str, claimed: &str) -> Option<pb::RequestContext> {
         let claimed = claimed::principal(claimed);
         let principal = match (self.name.as_str(), claimed.as_str()) {
@@ -334,7 +336,7 @@ where
     }
 }
 
-/// Redirects to the view that the reader's roles work with.
+/// Redirects to the start page for the user's roles.
 pub(crate) async fn home(api: ApiClient) -> Redirect {
     let about = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
     Redirect::to(navigation::home(
@@ -342,28 +344,28 @@ pub(crate) async fn home(api: ApiClient) -> Redirect {
     ))
 }
 
-/// The parts of the frame that change, for pages that have no live content of their own.
+/// Serves the frame's live fragments, for pages without live content of their own.
 pub(crate) async fn live(frame: Frame) -> Markup {
     frame.live()
 }
 
-/// What makes a form's request one of its own.
+/// Renders a hidden field with a random request id, the form's idempotency key.
 pub(crate) fn request_field() -> Markup {
     let id = rand::random::<u128>();
     html! { input type="hidden" name="request" value=(format!("{id:032x}")); }
 }
 
-/// What the port's own programs say, as a sentence.
+/// Formats a server message as a sentence, with a leading capital and a full stop.
 pub(crate) fn sentence(text: &str) -> String {
     let end = if text.ends_with('.') { "" } else { "." };
-    // People write their names as they like.
+    // Preserve the case of a person's name.
     match text.strip_prefix("person/") {
         Some(named) => format!("{named}{end}"),
         None => format!("{}{end}", capital(text)),
     }
 }
 
-/// The languages that somebody may read in instead.
+/// Renders buttons that switch to the other languages.
 pub(crate) fn languages(back: &str) -> Markup {
     let others = Language::ALL.into_iter().filter(|one| *one != language());
     html! {
@@ -374,7 +376,7 @@ pub(crate) fn languages(back: &str) -> Markup {
     }
 }
 
-/// What keys do, for whoever asks.
+/// Renders the dialog that lists the keyboard shortcuts.
 fn keys(view: View) -> Markup {
     let of_cases = vec![
         ("j k", say!("key-move")),
@@ -398,7 +400,7 @@ fn keys(view: View) -> Markup {
         ("p", say!("key-pause")),
         ("?", say!("key-help")),
     ]);
-    // A viewer adds the keys of its buttons.
+    // The image viewer appends the shortcuts of its own buttons.
     let of_images = [
         ("← → ↑ ↓", say!("key-pan")),
         ("1 9", say!("key-to-mark")),
@@ -417,7 +419,7 @@ fn keys(view: View) -> Markup {
     }
 }
 
-/// A page with a title.
+/// Wraps `content` in an HTML document.
 fn page(title: &str, live: &str, content: &Markup) -> Markup {
     html! {
         (DOCTYPE)
@@ -435,7 +437,7 @@ fn page(title: &str, live: &str, content: &Markup) -> Markup {
     }
 }
 
-/// A page with nothing around it.
+/// Renders a page without the top bar and footer.
 pub(crate) fn alone(title: &str, content: &Markup) -> Markup {
     let content = html! {
         main id="main" {
@@ -456,9 +458,9 @@ fn gate(width: u32) -> Markup {
     }
 }
 
-/// What the node said instead of an answer, for people.
+/// Renders an API error as a user-facing message.
 pub(crate) fn said(status: &Status) -> Markup {
-    // "REASON (field): what it is" has what people need behind the colon.
+    // Messages have the form "REASON (field): detail". Users need only the detail.
     let text = status.message();
     let named = text
         .split_once(": ")
@@ -471,14 +473,14 @@ pub(crate) fn said(status: &Status) -> Markup {
     }
 }
 
-/// A page that says why there is none.
+/// Returns the error page for a failed page load.
 pub(crate) fn failed(status: &Status) -> Response {
     let content = html! {
         h1 { (say!("not-now")) }
         p { (said(status)) }
         p.gap { a href="/" { (say!("try-again")) } }
     };
-    // A load balancer takes a 503 for a node that has failed.
+    // Avoid 503 for access errors: load balancers treat it as a node failure.
     let code = match status.code() {
         Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
         _ => StatusCode::SERVICE_UNAVAILABLE,
@@ -486,7 +488,7 @@ pub(crate) fn failed(status: &Status) -> Response {
     (code, alone(&say!("not-now"), &content)).into_response()
 }
 
-/// A page that says why something was not done, and leads back.
+/// Returns the error page for a refused or unconfirmed request, with a link to `back`.
 pub(crate) fn refused(status: &Status, back: &str) -> Response {
     let (code, title, why) = match status.code() {
         Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found"), said(status)),

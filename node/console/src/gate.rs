@@ -1,4 +1,5 @@
-//! The release gate of a case: what is open before a release, who can close it, and where. The node chooses the entries.
+//! Renders the release gate of a case: the open release conditions, who can resolve each, and a link to do so. The node
+//! computes the entries.
 
 use std::collections::BTreeSet;
 
@@ -17,12 +18,14 @@ pub(crate) fn has(case: &pb::Inspection, kind: &str) -> bool {
     case.release_gate.iter().any(|entry| entry.kind == kind)
 }
 
-/// Whether customs holds the container itself. `on_hold` also covers other agencies and bills.
+/// Returns whether there is a customs hold on the container itself. `on_hold` also covers other agencies' holds and
+/// holds on bills.
 pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
     case.on_hold && (has(case, "hold") || !has(case, "agency_hold"))
 }
 
-/// Whether a find, an alarm, an analyst's verdict, or an ordered NQR check or rescan makes a release take two officers, whatever the policy says.
+/// Returns whether a release needs two officers regardless of the policy, because of a find, an alarm, an analyst's
+/// verdict, or an ordered NQR check or rescan.
 pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
     [
         "find",
@@ -37,14 +40,14 @@ pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
     .any(|kind| has(case, kind))
 }
 
-/// A sentence that names the entries that an emergency release overrides, if there are any.
+/// Returns a sentence listing the entries that an emergency release would override, if any.
 pub(crate) fn overridden(case: &pb::Inspection) -> Option<String> {
     let entries = case.release_gate.iter().filter(|entry| entry.emergency_overrides);
     let names: Vec<_> = entries.map(|entry| in_sentence(&name(entry))).collect();
     (!names.is_empty()).then(|| say!("emergency-overrides", entries = names.join(", ")))
 }
 
-/// The name of a group of `ListCasesResponse.reasons`.
+/// Returns the label for a group in `ListCasesResponse.reasons`.
 pub(crate) fn reason_name(kind: &str) -> String {
     match (kind, kind.strip_prefix("threat:")) {
         (_, Some(name)) => {
@@ -64,12 +67,12 @@ fn name(entry: &pb::GateEntry) -> String {
     of_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
 }
 
-/// The list of open conditions. `finds` says what the examination found, if the reader may know.
+/// Renders the open conditions. `finds` summarizes the examination's finds, and is empty if the user may not see them.
 pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
     let holds = case.visit.iter().flat_map(|visit| &visit.holds);
     let agencies = BTreeSet::from_iter(holds.map(|hold| agency(hold.agency())));
     let agencies = Vec::from_iter(agencies).join(", ");
-    // The decision that closes an analyst's suspicion closes the automatic one too.
+    // One decision resolves both the analyst's suspicion and the automatic one, so they share an entry.
     let is_merged = has(case, "suspicious_image") && has(case, "suspicious_scan");
     let entries = case
         .release_gate
@@ -121,7 +124,7 @@ fn instruction_sentence(instruction: pb::Instruction) -> String {
     }
 }
 
-/// The headline knows better which decision is due.
+/// Returns the next step for an entry. For a `decision` entry, prefers the headline's more specific text.
 fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
     verdict::next_step(case)
         .filter(|_| entry.kind == "decision")
@@ -130,7 +133,8 @@ fn step(case: &pb::Inspection, entry: &pb::GateEntry) -> String {
         .unwrap_or_else(|| entry.next_step.clone())
 }
 
-/// Who closes an entry of the release gate, counting the second officer that the policy or another entry requires.
+/// Returns who can close an entry of the release gate, accounting for a second officer required by the policy or by
+/// another entry.
 pub fn closed_by<'a>(case: &pb::Inspection, policy: &pb::Policy, entry: &'a pb::GateEntry) -> &'a str {
     let mut rules = policy.two_officers.iter();
     let by_policy = rules.any(|one| one.ruling() == pb::Ruling::Release && counts_as(case, one.concluded()));
@@ -147,7 +151,7 @@ fn closer(case: &pb::Inspection, policy: &pb::Policy, entry: &pb::GateEntry) -> 
     Some(of_code("gate-by", closer, "").unwrap_or_else(|| capital(&closer.replace('_', " "))))
 }
 
-/// Where the entry is closed, if the reader may go there.
+/// Returns the URL and label of the place to resolve an entry, if the user has access.
 fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, String)> {
     let decides = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
     let examines = frame.may("ExaminationService/RecordExamination");
@@ -178,7 +182,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
     })
 }
 
-/// A case with entries of these kinds.
+/// Builds a case with release gate entries of the given kinds.
 #[cfg(test)]
 pub(crate) fn gated(stage: pb::Stage, kinds: &[&str]) -> pb::Inspection {
     let entry = |kind: &&str| pb::GateEntry {

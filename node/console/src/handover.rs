@@ -1,4 +1,4 @@
-//! Who works on a case: taking it, giving it back, reassigning it, and moving on to the next.
+//! Case assignment: reserving a case, returning it to the queue, reassigning it, and taking the next case.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -16,22 +16,21 @@ use crate::inspection::awaits_ruling;
 use crate::language::say;
 use crate::words::person;
 
-/// How long taking a case reserves it.
 const RESERVED_MS: u64 = 15 * 60_000;
-/// Cases that "next case" tries before it gives up, when other officers are quicker.
+/// "Next case" tries this many cases, because other officers may reserve them first.
 const ATTEMPTS: usize = 5;
 
-/// The reservation, unless it has expired.
+/// Returns the case's reservation, unless it has expired.
 pub(crate) fn reservation(case: &pb::Inspection, now: u64) -> Option<&pb::Reservation> {
     case.reservation.as_ref().filter(|one| one.ends_at_ms > now)
 }
 
-/// The pending four-eyes approval, unless it has expired.
+/// Returns the pending four-eyes approval, unless it has expired.
 pub(crate) fn awaited(case: &pb::Inspection, now: u64) -> Option<&pb::Awaited> {
     case.awaited.as_ref().filter(|one| one.ends_at_ms > now)
 }
 
-/// Whether the case waits for an officer other than the reader, who has ruled already.
+/// Returns whether the user has already ruled and the case awaits another officer.
 pub(crate) fn has_ruled(frame: &Frame, case: &pb::Inspection) -> bool {
     awaited(case, frame.now()).is_some_and(|awaited| awaited.by.iter().any(|by| frame.is_me(by)))
 }
@@ -42,10 +41,10 @@ pub(crate) fn awaits_examination(waiting: &pb::WaitingCase) -> bool {
     waiting.decide_by_ms == 0 && waiting.inspection.as_ref().is_some_and(referred)
 }
 
-/// The button that takes a case, if the reader can.
+/// Renders the button that reserves a case, if the user can do so.
 pub(crate) fn take(frame: &Frame, case: &pb::Inspection) -> Markup {
     let free = reservation(case, frame.now()).is_none() && !has_ruled(frame, case);
-    // The queue is redrawn only where it changes, so the request id must not be random.
+    // Live updates replace any markup that changed, so the request id must be stable between polls.
     let mut officer = DefaultHasher::new();
     frame.officer().hash(&mut officer);
     html! {
@@ -58,7 +57,7 @@ pub(crate) fn take(frame: &Frame, case: &pb::Inspection) -> Markup {
     }
 }
 
-/// The button that takes the most urgent free case other than `after`.
+/// Renders the button that reserves the most urgent available case other than `after`.
 pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup {
     html! {
         @if frame.may("InspectionService/ReserveInspection") {
@@ -71,7 +70,7 @@ pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup 
     }
 }
 
-/// Take, give back and reassign, for a case that waits for an officer.
+/// Renders the take, give back and reassign controls if the case awaits a ruling.
 pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     if !awaits_ruling(case) {
         return Markup::default();
@@ -116,7 +115,8 @@ pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspecti
     }
 }
 
-/// Without authentication, a case must be reserved under the name that will sign it. Asks for that name if it is not known.
+/// Returns a page that prompts for the user's name if it is unknown. Without authentication, a case must be reserved
+/// under the name that will sign it.
 fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
     if !frame.officer().is_empty() || !sent.get("officer").is_empty() {
         return None;
@@ -136,7 +136,7 @@ fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
     Some(frame.page(View::Queue, &say!("who-takes-it"), "", &content))
 }
 
-/// Reserves a case for `lasts_ms`, or with 0 gives it back.
+/// Reserves a case for `duration_ms`. A duration of 0 releases the reservation.
 pub(crate) async fn set_reservation(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
@@ -151,7 +151,7 @@ pub(crate) async fn set_reservation(
     api.inspections().reserve_inspection(request).await.map(drop)
 }
 
-/// Takes a case and opens it, or gives it back.
+/// Reserves a case and opens it, or releases the reservation.
 pub(crate) async fn reserve(
     api: ApiClient,
     frame: Frame,
@@ -174,7 +174,7 @@ pub(crate) async fn reserve(
     }
 }
 
-/// The cases that the reader can decide now, in the order of the queue.
+/// Returns the cases that the user can decide now, in queue order.
 fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Vec<&'a pb::Inspection> {
     let due = cases.iter().filter(|one| !awaits_examination(one));
     due.filter_map(|one| one.inspection.as_ref())
@@ -183,7 +183,7 @@ fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Ve
         .collect()
 }
 
-/// Takes the most urgent case that the reader can decide, and opens it.
+/// Reserves and opens the most urgent case that the user can decide.
 pub(crate) async fn next(api: ApiClient, frame: Frame, uri: Uri, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     if let Some(page) = ask_for_name(&frame, &uri, &sent) {
@@ -201,7 +201,7 @@ pub(crate) async fn next(api: ApiClient, frame: Frame, uri: Uri, Form(sent): For
     free.retain(|case| frame.decides_at(&case.terminal));
     for case in free.into_iter().take(ATTEMPTS) {
         let open = Redirect::to(&format!("/case/{}", case.number)).into_response();
-        // Taking it again would shorten the hour of a reassignment.
+        // The user already has the reservation. Renewing it could shorten the hour that a reassignment grants.
         if reservation(case, frame.now()).is_some() {
             return open;
         }
@@ -224,7 +224,7 @@ pub(crate) async fn reassign(
 ) -> Response {
     let sent = Fields(sent);
     let to = match sent.get("to") {
-        // Pages show people without their prefix.
+        // Pages show names without the `person/` prefix.
         to if !to.is_empty() && !to.contains('/') && !frame.name.is_empty() => format!("person/{to}"),
         to => to.to_owned(),
     };

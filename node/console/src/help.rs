@@ -1,4 +1,4 @@
-//! The steps of the daily tasks. They are part of the binary, because an office may have no internet access.
+//! Step-by-step help for daily tasks. It is built into the binary because an office may have no internet access.
 
 use axum::response::Response;
 use maud::{Markup, html};
@@ -14,7 +14,7 @@ pub(crate) async fn page(frame: Frame) -> Response {
 }
 
 fn content(frame: &Frame) -> Markup {
-    // The method that a task needs, its page, and its text: a title, then a step on each line.
+    // (required API method, page, text). The text is a title followed by one step per line.
     let tasks = [
         ("ReadingRoomService/StartDuty", "/reading", say!("help-reading")),
         ("InspectionService/Adjudicate", "/queue", say!("help-deciding")),

@@ -1,4 +1,5 @@
-//! The history of a case, with full dates because it is printed: decisions, timeline, provenance and earlier visits.
+//! Renders a case's history: decisions, timeline, provenance and earlier visits. Dates are written in full for
+//! printing.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -14,7 +15,7 @@ pub(crate) fn actor(event: &pb::Event) -> &str {
     event.actor.as_ref().map_or("", |actor| person(&actor.text))
 }
 
-/// The stated reason of an officer's act that is not a ruling; none for any other event.
+/// Returns the stated reason if the event is an officer's action other than a ruling.
 pub(crate) fn act(event: &pb::Event) -> Option<&str> {
     match event.details.as_ref()? {
         Details::Selected(one) if !one.reason.is_empty() => Some(&one.reason),
@@ -46,14 +47,14 @@ pub(crate) fn act_name(one: &pb::Event) -> String {
     format!("{}: {}", event(one), say!("record-action", action = action))
 }
 
-/// Who referred or held the case, and why.
+/// Lists the officers who referred or held the case, with their reasons.
 pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
     let holds = case.adjudications.iter().filter(|one| one.ruling() == pb::Ruling::Hold);
     let mut all = Vec::from_iter(holds.map(|one| (person(&one.by), one.reason.as_str())));
     let referred = timeline
         .iter()
         .filter(|one| matches!(one.details, Some(Details::Selected(_))));
-    // The console refers with a ruling and a referral that have the same reason.
+    // Skip duplicates: the console logs a ruling and a referral with the same reason.
     for referral in referred.filter_map(|one| Some((actor(one), act(one)?))) {
         if all.iter().all(|(_, reason)| *reason != referral.1) {
             all.push(referral);
@@ -66,7 +67,7 @@ pub(crate) fn referrals(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup
     }
 }
 
-/// Every ruling, referral, hold and approval, with its time, officer and reason.
+/// Lists every ruling, referral, hold and approval, with its time, officer and reason.
 pub(crate) fn decisions(case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
     let rulings = case.adjudications.iter().map(|one| {
         let what = capital(&ruling(one.ruling()));
@@ -118,7 +119,8 @@ pub(crate) fn timeline(found: &pb::GetInspectionResponse) -> Markup {
     }
 }
 
-/// On paper only: what ties the record to the log and the raw readings, and who printed it.
+/// Renders the print-only section with the evidence and policy digests, which link the printout to the log and raw
+/// readings, and who printed it.
 pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
     html! {
         section.rule.paper #provenance {
@@ -142,7 +144,7 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
     }
 }
 
-/// What became of this container on earlier visits.
+/// Lists the outcomes of this container's earlier visits.
 pub(crate) async fn earlier(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let request = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Departed.into(), pb::Stage::Closed.into()],

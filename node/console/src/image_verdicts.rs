@@ -1,4 +1,4 @@
-//! What image analysts made of a case's images. The viewer shows their marks.
+//! Renders image analysts' verdicts on a case. Their marks are shown by the viewer.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -9,7 +9,8 @@ use crate::frame::{Frame, said};
 use crate::language::say;
 use crate::words::{dated, person};
 
-/// Whether a reader's doubt is still open, so that the verdicts belong on the first screen.
+/// Returns whether a review is disputed, or has an adverse outcome that was not overruled. Such verdicts are shown on
+/// the first screen.
 pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
     let is_open = |one: &pb::ImageReview| one.outcome() > pb::ImageVerdict::Clear && !one.overruled;
     case.image_reviews
@@ -17,7 +18,7 @@ pub(crate) fn is_adverse(case: &pb::Inspection) -> bool {
         .any(|one| is_open(one) || one.state() == State::Disputed)
 }
 
-/// The verdicts with their remarks.
+/// Renders the verdicts, including the remarks if the user may read them.
 pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     let is_read = case.image_reviews.iter().any(|one| !one.readings.is_empty());
     if !is_read || !frame.may("ReadingRoomService/GetImageReviews") {

@@ -16,7 +16,7 @@ pub(crate) async fn load(
         consistency: consistency.into(),
         view: view.into(),
     };
-    // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
+    // A lease read lets officers see their own ruling on any node. Without a leader, fall back to a local read.
     let found = match api.inspections().get_inspection(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
             api.inspections().get_inspection(request(pb::Consistency::Local)).await
@@ -26,7 +26,7 @@ pub(crate) async fn load(
     found.map(tonic::Response::into_inner)
 }
 
-/// Whether it is released, and appears as under review only because releases are frozen.
+/// Returns whether the case was released, and appears as under review only because releases are frozen.
 pub(crate) fn is_only_frozen(case: &pb::Inspection) -> bool {
     matches!(&case.release_gate[..], [entry] if entry.kind == "frozen")
 }

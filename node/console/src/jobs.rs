@@ -1,4 +1,4 @@
-//! The pages that request jobs, and the table of jobs that they share.
+//! The pages for requesting background jobs, and their shared job table.
 
 mod equipment;
 mod second_readings;
@@ -68,7 +68,7 @@ async fn cancel(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Pro
     Ok(())
 }
 
-/// The training jobs, or all the others.
+/// Renders the training jobs if `is_training` is set, and all other jobs otherwise.
 fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
     let jobs = Vec::from_iter(
         listed
@@ -109,7 +109,8 @@ fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Mar
     }
 }
 
-/// The form of the table's buttons. It is outside the table, whose markup must not change with every poll.
+/// Renders the form that the table's cancel buttons submit. It is outside the table because its random request id would
+/// change the table's markup on every poll.
 fn cancel_form(page: &str) -> Markup {
     html! { form id="cancel-job" method="post" action=(page) { (request_field()) input type="hidden" name="do" value="cancel"; } }
 }

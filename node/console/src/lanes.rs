@@ -1,4 +1,4 @@
-//! The lanes, each drawn as the lane that it is.
+//! The lanes page: a live table with the status and a diagram of each lane.
 
 use std::collections::BTreeMap;
 
@@ -15,12 +15,12 @@ use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
 use crate::words::{container, number, person, short_source, source, span};
 
-/// The terminal at which `portcullis exercise` has its lanes.
+/// The terminal of the lanes that `portcullis exercise` uses.
 const EXERCISES: &str = "exercise";
-/// Width of a lane's picture, and of a container and its tractor in it.
+/// Widths in SVG units.
 const WIDTH: f64 = 420.0;
 const BOX: f64 = 64.0;
-/// A pass that takes longer than usual by this factor is worth a look.
+/// A pass is highlighted once it exceeds the usual duration by this factor.
 const LONG: f64 = 1.5;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -38,7 +38,7 @@ pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     }
 }
 
-/// Opens or closes a lane.
+/// Opens or closes a lane, or sets its mode.
 pub(crate) async fn switch(
     api: ApiClient,
     frame: Frame,
@@ -55,7 +55,7 @@ pub(crate) async fn switch(
             lanes.open_lane(request).await.map(drop)
         }
         "observe" | "enforce" => {
-            // Setting a mode twice changes nothing, and the same mode may be set again later.
+            // Use a fresh request id: setting a mode is idempotent, and the same mode may be set again later.
             let request = pb::SetLaneModeRequest {
                 context: frame.context(&format!("mode-{:032x}", rand::random::<u128>()), sent.get("officer")),
                 lane,
@@ -86,7 +86,7 @@ async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
     };
     let near = api.inspections().list_inspections(near).await?.into_inner().inspections;
     let near: BTreeMap<u64, String> = near.into_iter().map(|one| (one.number, one.equipment_id)).collect();
-    // Most ports have lanes that are alike: what the first one has stands above all of them.
+    // Most ports' lanes are identical, so the table header shows the first lane's detectors.
     let usual = listed.lanes.first().map(detectors).unwrap_or_default();
     Ok(html! {
         div #wall {
@@ -112,7 +112,8 @@ async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
     })
 }
 
-/// What a lane that containers are called up to could scan in an hour if one always followed the other. Exercises are no work.
+/// Returns the scans per hour of an open, scheduled lane with back-to-back passes. Returns 0 for other lanes and for
+/// exercise lanes.
 fn planned(lane: &pb::Lane) -> u32 {
     let called_up = lane
         .definition
@@ -171,7 +172,7 @@ fn detectors(lane: &pb::Lane) -> Vec<String> {
     sensors.chain(installed).collect()
 }
 
-/// The fault of an installed scanner, with its name; none if no fault is known.
+/// Describes an installed scanner's fault, if one is known.
 fn scanner_fault(scanner: &pb::LaneScanner) -> Option<String> {
     let name = &scanner.name;
     match scanner.state() {
@@ -243,7 +244,7 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
     }
 }
 
-/// Devices by what they measure, which says more than their ids.
+/// Lists devices by what they measure, which is more informative than their ids.
 fn called(definition: &pb::LaneDefinition, ids: &[String]) -> String {
     let devices = definition.devices.iter().filter(|device| ids.contains(&device.id));
     let names = devices.map(|device| match &device.kind {
@@ -254,7 +255,7 @@ fn called(definition: &pb::LaneDefinition, ids: &[String]) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// How much of its plan a lane has done.
+/// Renders a bar that compares a lane's scans with its capacity.
 fn share(done: u32, planned: u32) -> Markup {
     const LENGTH: f64 = 80.0;
     let length = (f64::from(done) / f64::from(planned.max(1))).min(1.0) * LENGTH;
@@ -266,7 +267,7 @@ fn share(done: u32, planned: u32) -> Markup {
     }
 }
 
-/// Opening or closing takes a reason, for whoever wonders about the lane later.
+/// Renders the form that opens or closes a lane. It requires a reason for later reference.
 fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
     let (action, word, label) = match lane.open {
         true => ("close", say!("close-lane"), say!("close-lane-number", lane = number)),
@@ -276,7 +277,7 @@ fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
         details.switch {
             summary aria-label=(label) { (word) }
             form.panel method="post" action=(format!("/lanes/{number}/{action}")) {
-                // The same until the lane changes: sent twice it does the same once.
+                // The request id is stable until the lane changes, so resubmission is idempotent.
                 input type="hidden" name="request" value=(format!("{action}-{number}-{}-{}", lane.entry, person(&frame.name)));
                 label { span { (say!("reason")) } input name="reason" maxlength="512" required; }
                 @if lane.open && lane.scanners.is_empty() { p.s.m { (say!("closing-means")) } }
@@ -305,12 +306,12 @@ fn mode_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
     }
 }
 
-/// Where a detector stands.
+/// Returns the x coordinate of a detector in the diagram.
 fn place(at: usize, of: usize) -> f64 {
     (at as f64 + 0.5) * WIDTH / of.max(1) as f64
 }
 
-/// A name cut to the room between two detectors. A port's own sensor kinds can have long ones.
+/// Truncates a name to the space between two detectors. Custom sensor kinds can have long names.
 fn fitted(name: &str, detectors: usize) -> Markup {
     const LETTER: f64 = 6.0;
     let room = ((WIDTH / detectors.max(1) as f64 / LETTER) as usize).max(7);
@@ -319,7 +320,7 @@ fn fitted(name: &str, detectors: usize) -> Markup {
     }
 }
 
-/// What detectors are called, each where it stands.
+/// Renders each detector's label at its position.
 fn names(devices: &[String], y: u32) -> Markup {
     html! {
         @for (at, device) in devices.iter().enumerate() {
@@ -328,7 +329,7 @@ fn names(devices: &[String], y: u32) -> Markup {
     }
 }
 
-/// Two edges, a tick for each detector, dark once it was passed, and the container where it should be by now.
+/// Draws the lane's edges, a tick per detector (dark once passed), and the container at its estimated position.
 fn drawing(devices: &[String], named: bool, scanned: Option<f64>) -> Markup {
     let front = scanned.map(|share| share.clamp(0.02, 1.0) * (WIDTH - 30.0));
     let says = match scanned {

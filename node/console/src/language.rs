@@ -1,5 +1,5 @@
-//! Texts in the language of whoever reads, and times as the port's clocks show them. Each language has a directory in `texts`, in the
-//! form of Project Fluent; `say!` and `phrase!` take a text from it by its name.
+//! Localization: the user's language and the port's time zone. Each language has a directory of Project Fluent files in
+//! `texts`. `say!` and `phrase!` look up a message by key.
 
 use std::sync::{LazyLock, OnceLock};
 
@@ -16,10 +16,9 @@ use maud::{Markup, html};
 use crate::browser::{cookie, is_encrypted, keep};
 use crate::form::Fields;
 
-/// The cookie with the language that somebody has chosen.
 const CHOSEN: &str = "portcullis-language";
 
-/// A language that the pages speak.
+/// A supported UI language.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Language {
     English,
@@ -29,7 +28,7 @@ pub(crate) enum Language {
 impl Language {
     pub(crate) const ALL: [Self; 2] = [Self::English, Self::German];
 
-    /// As browsers and pages name it.
+    /// Returns the language tag used in HTTP and HTML.
     pub(crate) fn code(self) -> &'static str {
         match self {
             Self::English => "en",
@@ -37,7 +36,7 @@ impl Language {
         }
     }
 
-    /// What it calls itself.
+    /// Returns the language's native name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::English => "English",
@@ -52,7 +51,7 @@ impl Language {
             .find(|one| one.code().eq_ignore_ascii_case(primary))
     }
 
-    /// The one that somebody has chosen, else the one of ours that their browser likes best.
+    /// Selects the language from the cookie, falling back to the best match in `Accept-Language`.
     fn asked(headers: &HeaderMap) -> Self {
         if let Some(chosen) = cookie(headers, CHOSEN).and_then(Self::of_code) {
             return chosen;
@@ -108,22 +107,22 @@ type Texts = FluentBundle<FluentResource>;
 fn load(language: Language) -> Texts {
     let code = language.code().parse().unwrap_or_default();
     let mut texts = FluentBundle::new_concurrent(vec![code]);
-    // Names of the port do not change direction, and marks around them would end up in what people copy.
+    // Interpolated names need no bidi isolation, and the isolation marks would end up in copied text.
     texts.set_use_isolating(false);
     texts.set_formatter(Some(|value, _| match value {
         FluentValue::Number(count) => Some(number(count.value as u64)),
         _ => None,
     }));
-    // A test reads them with all their errors.
+    // Parse errors are ignored here. A test checks that there are none.
     let source = FluentResource::try_new(language.source().to_owned()).unwrap_or_else(|(readable, _)| readable);
     texts.add_resource_overriding(source);
     texts
 }
 
-/// For whom a page is made.
+/// The locale of the current request.
 struct Reader {
     language: Language,
-    /// Of the port. The node says it before anything is written.
+    /// The port's time zone, set from the node's status before rendering.
     zone: OnceLock<TimeZone>,
 }
 
@@ -131,7 +130,7 @@ tokio::task_local! {
     static READER: Reader;
 }
 
-/// Has everything that answers a request speak the language of whoever asks.
+/// Middleware that sets the locale for the duration of a request.
 pub(crate) async fn speak(request: Request, next: Next) -> Response {
     let reader = Reader {
         language: Language::asked(request.headers()),
@@ -140,7 +139,7 @@ pub(crate) async fn speak(request: Request, next: Next) -> Response {
     READER.scope(reader, next.run(request)).await
 }
 
-/// Remembers the language that somebody has chosen, and goes back to where they were.
+/// Stores the selected language in a cookie and redirects back to the previous page.
 pub(crate) async fn choose(about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
     const YEAR: &str = "; Max-Age=31536000";
     let sent = Fields(sent);
@@ -149,7 +148,7 @@ pub(crate) async fn choose(about: Extensions, Form(sent): Form<Vec<(String, Stri
     ([(name, cookie + YEAR)], Redirect::to(own_page(sent.get("back")))).into_response()
 }
 
-/// An address of ours; the first page for any other.
+/// Returns `address` if it is a local path, and `/` otherwise. Prevents open redirects.
 pub(crate) fn own_page(address: &str) -> &str {
     let ours = address
         .strip_prefix('/')
@@ -157,12 +156,12 @@ pub(crate) fn own_page(address: &str) -> &str {
     if ours { address } else { "/" }
 }
 
-/// The language of whoever reads.
+/// Returns the current request's language.
 pub(crate) fn language() -> Language {
     READER.try_with(|reader| reader.language).unwrap_or(Language::English)
 }
 
-/// Formats an integer with the thousands separator of the reader's language.
+/// Formats an integer with the thousands separator of the user's language.
 pub(crate) fn number(value: u64) -> String {
     let between = match language() {
         Language::English => ',',
@@ -179,19 +178,19 @@ pub(crate) fn number(value: u64) -> String {
     text
 }
 
-/// Where the port is; one that nobody knows is as if it were not said.
+/// Sets the port's time zone for the current request. An unknown zone falls back to UTC.
 pub(crate) fn at(zone: &str) {
     let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
     let _ = READER.try_with(|reader| reader.zone.set(zone));
 }
 
-/// The port's time zone, UTC as long as nobody has said it.
+/// Returns the port's time zone, or UTC if it has not been set.
 pub(crate) fn zone() -> TimeZone {
     let zone = READER.try_with(|reader| reader.zone.get().cloned());
     zone.ok().flatten().unwrap_or(TimeZone::UTC)
 }
 
-/// What stands for a name in a text.
+/// An argument for a message's placeholder.
 pub(crate) enum Part {
     Number(u64),
     Text(String),
@@ -218,10 +217,10 @@ parts! {
     Markup => Markup std::convert::identity;
 }
 
-/// Around the place of a part. No text of ours has it.
+/// Delimits argument indices in a formatted message. No message contains this private-use character.
 const PLACE: char = '\u{E000}';
 
-/// A text without markup.
+/// Formats a message as plain text.
 pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
     let mut args = FluentArgs::new();
     for (name, part) in parts {
@@ -234,7 +233,7 @@ pub(crate) fn text(key: &str, parts: Vec<(&'static str, Part)>) -> String {
     format(key, &args)
 }
 
-/// A text with markup where parts have some. What people typed stays text.
+/// Formats a message as HTML. Markup arguments are inserted as is, and text arguments are escaped.
 pub(crate) fn fill(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
     let (mut args, mut placed) = (FluentArgs::new(), Vec::new());
     for (name, part) in parts {
@@ -258,14 +257,15 @@ pub(crate) fn fill(key: &str, parts: Vec<(&'static str, Part)>) -> Markup {
     }
 }
 
-/// What the reader's language has for a code that the contract explains in English, if it has something.
+/// Returns the message for an API code in the user's language, if there is one. The API itself describes codes in
+/// English.
 pub(crate) fn of_code(kind: &str, code: &str, about: &str) -> Option<String> {
     let mut args = FluentArgs::new();
     args.set("about", about);
     found(language(), &format!("{kind}-{code}"), &args)
 }
 
-/// The reverse of [`of_code`], in any letter case.
+/// The case-insensitive inverse of [`translate_code`].
 pub(crate) fn code_of(kind: &str, text: &str) -> Option<&'static str> {
     let lines = language().source().lines();
     let mut texts = lines.filter_map(|line| line.strip_prefix(kind)?.strip_prefix('-')?.split_once(" = "));
@@ -286,14 +286,14 @@ fn found(language: Language, key: &str, args: &FluentArgs) -> Option<String> {
     Some(texts.format_pattern(pattern, Some(args), &mut Vec::new()).into_owned())
 }
 
-/// A text in the language of whoever reads, by its name, with what stands in it.
+/// Formats the message `$key` in the user's language, with named arguments.
 macro_rules! say {
     ($key:literal $(, $name:ident = $value:expr)* $(,)?) => {
         $crate::language::text($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
     };
 }
 
-/// The same as a part of a page: what stands in it may have markup.
+/// Like `say!`, but returns HTML and accepts markup arguments.
 macro_rules! phrase {
     ($key:literal $(, $name:ident = $value:expr)* $(,)?) => {
         $crate::language::fill($key, vec![$((stringify!($name), $crate::language::Part::from($value))),*])
@@ -311,10 +311,11 @@ pub(crate) fn in_german<T>(act: impl FnOnce() -> T) -> T {
     READER.sync_scope(reader, act)
 }
 
-/// A term of the code or the API in a text, for which `docs/glossary.md` has the users' word. Variables and selectors do not count.
+/// Finds an internal term in `text` for which `docs/glossary.md` has a user-facing word. Ignores Fluent variables and
+/// selectors.
 #[cfg(test)]
 pub(crate) fn internal_term(text: &str) -> Option<&'static str> {
-    // Starts of words; a space at the end makes it a whole word.
+    // Word prefixes. A trailing space requires a whole-word match.
     const TERMS: &str = "adjudicat|adrift|announc|conclude|conclusion|db |deciban|decibel|engine |honest|innocent|ledger|\
         proposal|release gate|ruling|second look|stands |tier|unannounced";
     let words = text.split(|sign: char| !sign.is_alphanumeric() && !matches!(sign, '$' | '['));
@@ -331,7 +332,7 @@ mod tests {
 
     use super::*;
 
-    /// Texts for codes that the contract explains in English.
+    /// Key prefixes of the messages that translate API codes.
     const OF_CODES: [&str; 11] = [
         "gas-",
         "recovery-detail-",
@@ -346,7 +347,7 @@ mod tests {
         "gate-",
     ];
 
-    /// The names of all texts of a language, each with what stands in it.
+    /// Maps each message key to the names of its variables.
     fn names(source: &str) -> BTreeMap<String, BTreeSet<String>> {
         let read = FluentResource::try_new(source.to_owned());
         if let Err((_, errors)) = &read {
@@ -362,7 +363,7 @@ mod tests {
                 last = name.to_owned();
                 assert!(
                     texts.insert(last.clone(), BTreeSet::new()).is_none(),
-                    "{last} is there twice"
+                    "{last} is defined twice"
                 );
             }
             for part in line.split('$').skip(1) {
@@ -408,7 +409,7 @@ mod tests {
                     let call = call.trim_start();
                     if let Some(rest) = call.strip_prefix('"') {
                         let (name, rest) = rest.split_once('"').unwrap();
-                        // Its parts follow, each with its name.
+                        // A comma after the key means that the call has arguments.
                         let parts = rest.starts_with(',');
                         *used.entry(name.to_owned()).or_insert(false) |= parts;
                     }
@@ -416,8 +417,8 @@ mod tests {
             }
         }
         for (name, parts) in &used {
-            let text = english.get(name).unwrap_or_else(|| panic!("there is no text {name}"));
-            assert_eq!(*parts, !text.is_empty(), "{name} and what stands in it");
+            let text = english.get(name).unwrap_or_else(|| panic!("missing message {name}"));
+            assert_eq!(*parts, !text.is_empty(), "argument mismatch for {name}");
         }
         let unused: Vec<_> = english
             .keys()

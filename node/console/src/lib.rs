@@ -1,40 +1,42 @@
-//! What a node shows in a browser: a client of the contract and of nothing else. Whoever looks is asked for at each call, by the session
-//! that their browser shows, so that a page can do no more than its reader may.
+//! The web console that each node serves. It uses only the public API, and makes every call with the browser's session,
+//! so a page can do no more than its user may.
 //!
-//! | file | idea |
+//! Start with `pages` for the routes, then `frame` for the context and layout that all pages share.
+//!
+//! | module | purpose |
 //! |---|---|
 //! | `api_client` | API calls on behalf of the user, with retries |
-//! | `browser` | what comes from a browser: cookies, and requests that another site has sent |
-//! | `frame` | what all pages have in common |
-//! | `assets`, `help` | versioned addresses of scripts and styles; the built-in help |
-//! | `words` | how containers, times, chances and the port's own words are written |
+//! | `browser` | cookies, and protection against cross-site requests |
+//! | `frame` | the shared page context and layout |
+//! | `assets`, `help` | versioned URLs of scripts and styles; the built-in help |
+//! | `words` | formatting of container numbers, times, probabilities and domain terms |
 //! | `login` | logging in and out |
-//! | `account`, `people` | one's own local account; the administration of all of them |
-//! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
+//! | `account`, `people` | the user's local account; account administration |
+//! | `language` | localization; the messages are in `texts/` |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
 //! | `jobs` | scanners and backups; training and second readings |
-//! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
+//! | `controls`, `typed` | forms that preserve their input; parsing of entered dates and numbers |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
-//! | `me` | who I am, and what I may do |
-//! | `pilot` | a pilot's checklist, the results of the present process, and the switch to enforcement |
-//! | `practice` | cases that are over, to practise on |
-//! | `verdict`, `score_breakdown` | a case's headline in the reader's language, and its score breakdown |
-//! | `changes` | what has happened to a case since its page was opened |
-//! | `gate` | what is open before a case can be released |
+//! | `me` | the user's identity and permissions |
+//! | `pilot` | a pilot's checklist, the results of the port's existing process, and the switch to enforcement |
+//! | `practice` | training on completed cases |
+//! | `verdict`, `score_breakdown` | a case's localized headline, and its score breakdown |
+//! | `changes` | changes to a case since its page was opened |
+//! | `gate` | a case's open release conditions |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's channel, hold, examination result and parties |
 //! | `visit` | a case's calls, bills, permit and collectors; permitting a move and closing the visit |
 //! | `viewer`, `material` | the X-ray images with their marks; material colour from two energies |
-//! | `evidence`, `charts`, `readings` | what the other detectors measured, and the raw readings |
+//! | `evidence`, `charts`, `readings` | the other detectors' measurements, and raw readings |
 //! | `report` | a case as one file, for `portcullis screen` and for evidence packs |
-//! | `decision` | what an officer may decide, and signs |
-//! | `handover` | taking, giving back and reassigning a case, and the next one |
+//! | `decision` | the officer's decision form and its confirmation |
+//! | `handover` | reserving, returning and reassigning cases |
 //!
-//! Everything but the reading room works without scripts. They add what a page cannot: it stays up to date, has keys, and an X-ray image gets contrast and
-//! zoom. What changes while a page is open comes from `/live/...`, asked for once a second: a browser has few connections to one
-//! address, and eight open pages must not wait for each other.
+//! Everything except the reading room works without JavaScript. Scripts add live updates, keyboard shortcuts, and
+//! contrast and zoom for X-ray images. Live updates poll `/live/...` once a second instead of holding a connection
+//! open: browsers allow few connections per host, and eight open pages must not block each other.
 
 mod account;
 mod air;
@@ -114,10 +116,10 @@ pub use gate::closed_by;
 pub use report::{CaseRecord, Report, standalone_page};
 pub use reports::{csv_field, report_cell_text, report_csv, report_html, report_json};
 
-/// The services of the contract, as a node has them.
+/// The node's API services, which the console calls.
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
 
-/// All pages.
+/// Returns the router for all console pages and assets.
 pub fn pages(backend: Backend) -> Router {
     Router::new()
         .route("/", get(frame::home))

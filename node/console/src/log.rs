@@ -1,4 +1,4 @@
-//! The decision log: its last entries, and one of them with all that it says.
+//! The decision log pages: the latest entries, and a single entry with its inclusion proof.
 
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -12,10 +12,9 @@ use crate::frame::{Frame, View, failed, refused};
 use crate::language::{phrase, say};
 use crate::words::{container, day, event, hex, moment, number, seconds, zone_name};
 
-/// Entries on a page.
 const SHOWN: u64 = 25;
 
-/// The last entries; or the case of a container, or the entry, that somebody looks for.
+/// Shows the latest entries. With a `find` parameter, redirects to that entry or to that container's case.
 pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let sought = Fields(query).get("find").to_owned();
     let number = sought.replace([',', '.', ' '], "");
@@ -29,7 +28,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
 pub(crate) async fn entry(api: ApiClient, frame: Frame, Path(entry): Path<String>) -> Response {
     match entry.parse() {
         Ok(entry) => show(api, frame, Some(entry)).await,
-        Err(_) => not_found(&format!("entries have numbers, and {entry:?} is none")),
+        Err(_) => not_found(&format!("{entry:?} is not a valid entry number")),
     }
 }
 
@@ -119,7 +118,7 @@ fn whole(found: &pb::GetEntryResponse) -> Markup {
     }
 }
 
-/// The way from the entry up to the root, drawn, and how to go it without this page.
+/// Draws the Merkle path from the entry to the root, with instructions for verifying it independently.
 fn proved(proof: &pb::GetProofResponse) -> Markup {
     const ROW: usize = 34;
     let file = format!("entry-{}.proof", proof.entry);
@@ -159,7 +158,7 @@ fn proved(proof: &pb::GetProofResponse) -> Markup {
     }
 }
 
-/// Follows a proof with what every machine has.
+/// A shell script that verifies a proof with standard tools.
 const SHELL: &str = r#"while read -r side x; do
   case $side in
     leaf) h=$({ printf '\0'; xxd -r -p <<<"$x"; } | sha256sum) ;;
@@ -169,7 +168,7 @@ const SHELL: &str = r#"while read -r side x; do
   esac; h=${h%% *}
 done < "#;
 
-/// The proof as a file.
+/// Serves the proof as a text file.
 pub(crate) async fn proof(api: ApiClient, Path(entry): Path<u64>) -> Response {
     let proof = match api.log().get_proof(pb::GetProofRequest { entry, size: None }).await {
         Ok(proof) => proof.into_inner(),

@@ -16,10 +16,10 @@ use crate::browser::{cookie, is_encrypted, keep, own_address};
 use crate::frame::{alone, failed, languages, said};
 use crate::language::say;
 
-/// The cookie with a login that the provider has not finished.
+/// Holds the state of a login in progress at the identity provider.
 const PENDING: &str = "portcullis-login";
 
-/// What stands behind the address of the page.
+/// The query or form parameters of a login request.
 #[derive(Debug, Default)]
 pub(crate) struct Asked {
     link: String,
@@ -44,7 +44,8 @@ impl Asked {
     }
 }
 
-/// Asks who it is. A link in the address is used by a button and not by opening the page, which programs that read mail do, too.
+/// Shows the login form. A one-time link is redeemed by a button rather than on page load, because mail scanners also
+/// open links.
 pub(crate) async fn page(api: ApiClient, Query(query): Query<Vec<(String, String)>>) -> Response {
     match api.login().get_login(pb::GetLoginRequest {}).await {
         Ok(about) => form(&about.into_inner(), &Asked::of(query).link, None).into_response(),
@@ -102,20 +103,20 @@ fn host(issuer: &str) -> &str {
     address.split('/').next().unwrap_or(address)
 }
 
-/// Uses a link.
+/// Logs in with a one-time link.
 pub(crate) async fn with_link(api: ApiClient, about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let typed = Asked::of(sent).link;
-    // People paste the whole link.
+    // Accept the whole link as well as its code.
     let typed = typed.trim();
     let code = typed.split_once("link=").map_or(typed, |(_, code)| code);
     finish(&api, &about, Login::Link(code.to_owned())).await
 }
 
-/// Sends the browser to the identity provider.
+/// Redirects to the identity provider.
 pub(crate) async fn at_provider(api: ApiClient, about: Extensions, headers: HeaderMap) -> Response {
     let encrypted = is_encrypted(&about);
     let Some(own) = own_address(&headers, encrypted) else {
-        return failed(&Status::invalid_argument("the browser does not say where it is"));
+        return failed(&Status::invalid_argument("the request has no valid Host header"));
     };
     let way = Some(Way::RedirectUri(format!("{own}/login/done")));
     match api.login().begin_login(pb::BeginLoginRequest { way }).await {
@@ -127,7 +128,7 @@ pub(crate) async fn at_provider(api: ApiClient, about: Extensions, headers: Head
     }
 }
 
-/// Takes the browser back from there.
+/// Handles the redirect back from the identity provider.
 pub(crate) async fn from_provider(
     api: ApiClient,
     about: Extensions,
@@ -144,7 +145,7 @@ pub(crate) async fn from_provider(
         code: asked.code,
         state: asked.state,
     };
-    // The provider takes its code only once.
+    // Do not retry: the authorization code is single-use.
     finish(&api.without_retries(), &about, Login::Provider(login)).await
 }
 
@@ -173,7 +174,7 @@ async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
     }
 }
 
-/// The form once more, with what went wrong, and with the link if that may still be good.
+/// Shows the form again with an error. Pass `link` only if it may still be valid.
 async fn again(api: &ApiClient, link: &str, wrong: Markup) -> Response {
     match api.login().get_login(pb::GetLoginRequest {}).await {
         Ok(about) => (StatusCode::UNAUTHORIZED, form(&about.into_inner(), link, Some(wrong))).into_response(),

@@ -1,23 +1,23 @@
 //! Material discrimination from two X-ray energies.
 //!
 //! At megavolt energies light elements attenuate mostly by Compton scattering, which falls with energy, and heavy ones
-//! increasingly by pair production, which rises. The ratio of the two attenuations therefore orders materials by atomic number.
-//! It is compared with reference curves for carbon, iron and lead under a nominal spectrum, so the result is an estimate: no
-//! scanner's own calibration enters it.
+//! increasingly by pair production, which rises. The ratio of the two attenuations therefore orders materials by atomic
+//! number. The ratio is compared with reference curves for carbon, iron and lead under a nominal spectrum. The result
+//! is an estimate, because no scanner-specific calibration is used.
 
-/// Photon energies of [`REFERENCES`], MeV.
+/// The photon energies at which [`REFERENCES`] is tabulated.
 const ENERGIES: [f32; 9] = [0.5, 1.0, 1.5, 2.0, 3.0, 4.0, 6.0, 8.0, 10.0];
-/// Approximate mass attenuation coefficients of carbon, iron and lead, cm²/g.
+/// Approximate mass attenuation coefficients of carbon, iron and lead, in cm²/g.
 const REFERENCES: [[f32; 9]; 3] = [
     [0.0872, 0.0636, 0.0518, 0.0444, 0.0356, 0.0305, 0.0247, 0.0215, 0.0196],
     [0.0841, 0.0600, 0.0488, 0.0427, 0.0362, 0.0331, 0.0306, 0.0299, 0.0299],
     [0.1614, 0.0710, 0.0522, 0.0461, 0.0423, 0.0420, 0.0439, 0.0468, 0.0497],
 ];
-/// Outside this range of attenuation, in nepers, noise outweighs the ratio.
+/// Outside this attenuation range, noise dominates the ratio.
 const USABLE: std::ops::Range<f32> = 0.6..7.0;
-/// Table rows per neper.
+/// Resolution of the reference curves.
 const STEPS: f32 = 20.0;
-/// The ratio is averaged over a square of pixels that reaches this far from its centre.
+/// Radius of the square window over which the ratio is averaged.
 const REACH: usize = 2;
 
 fn coefficient(material: &[f32; 9], mev: f32) -> f32 {
@@ -26,7 +26,8 @@ fn coefficient(material: &[f32; 9], mev: f32) -> f32 {
     material[at - 1] * (material[at] / material[at - 1]).powf(share)
 }
 
-/// Attenuation in nepers by `areal` g/cm² of a material, for a filtered Kramers spectrum and an energy-integrating detector.
+/// Returns the attenuation in nepers caused by `areal` g/cm² of a material, for a filtered Kramers spectrum and an
+/// energy-integrating detector.
 fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal: f32) -> f32 {
     let (mut open, mut through) = (0.0, 0.0);
     for bin in 0..20_u8 {
@@ -37,7 +38,7 @@ fn attenuation(material: &[f32; 9], endpoint_mev: f32, areal: f32) -> f32 {
     (open / through).ln()
 }
 
-/// The ratio of low- to high-energy attenuation of each reference, by high-energy attenuation.
+/// Tabulates each reference material's ratio of low- to high-energy attenuation, indexed by high-energy attenuation.
 fn curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
     let row = |step: u16| {
         let wanted = (f32::from(step) + 0.5) / STEPS;
@@ -52,8 +53,8 @@ fn curves([low, high]: [f32; 2]) -> Vec<[f32; 3]> {
     (0..=(USABLE.end * STEPS) as u16).map(row).collect()
 }
 
-/// One byte for each pixel: 0 if unknown, then from 1 (organic) through 128 (steel) to 255 (lead). `low` and `high` are
-/// attenuations in nepers, row by row, and `endpoints_mev` the energies of their beams.
+/// Returns one byte per pixel: 0 if unknown, otherwise from 1 (organic) through 128 (steel) to 255 (lead). `low` and
+/// `high` are row-major attenuations in nepers, and `endpoints_mev` holds their beam energies.
 pub(crate) fn classify(low: &[f32], high: &[f32], width: usize, endpoints_mev: [f32; 2]) -> Vec<u8> {
     let (curves, height) = (curves(endpoints_mev), high.len() / width);
     let near = |centre: usize, size: usize| centre.saturating_sub(REACH)..(centre + REACH + 1).min(size);
@@ -87,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    /// A NumPy file of version 1 with 64-bit values, or none.
+    /// Reads a version 1 NumPy file of `f64` values from the external test data, if it is available.
     fn outside(name: &str) -> Option<Vec<f32>> {
         let folder = std::path::PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA")?);
         let bytes = std::fs::read(folder.join("dual-energy").join(name)).ok()?;

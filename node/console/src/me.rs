@@ -1,4 +1,4 @@
-//! Who I am here, and what I may do.
+//! The user's own page: name, roles, account and decision statistics.
 
 use axum::extract::Form;
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -55,7 +55,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     frame.page(View::Other, &say!("you"), "", &content)
 }
 
-/// Sets the name to work under on a node without authentication.
+/// Sets the user's claimed name on a node without authentication.
 pub(crate) async fn rename(frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     if !frame.name.is_empty() {
@@ -92,7 +92,7 @@ pub(crate) fn role(role: pb::Role) -> String {
     }
 }
 
-/// Nobody else sees these.
+/// Renders the user's decision statistics, which only they can see.
 fn decided(figures: &pb::GetOwnFiguresResponse) -> Markup {
     let rows = [
         (capital(&ruling(pb::Ruling::Release)), figures.released),

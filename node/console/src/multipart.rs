@@ -9,13 +9,12 @@ use memchr::memmem;
 use tokio::time::timeout;
 use tonic::codegen::tokio_stream::StreamExt as _;
 
-/// The longest boundary (RFC 2046).
+/// From RFC 2046.
 const BOUNDARY_MAX: usize = 70;
-/// The most parts: the photos of an inspection, and a few fields.
+/// Enough for all photos of an inspection, plus a few fields.
 const PARTS_MAX: usize = 80;
-/// The longest headers of a part, in bytes.
 const HEADERS_MAX: usize = 4096;
-/// The longest pause in a transfer. A page that receives files must be among the server's `UPLOAD_PATHS`.
+/// The longest allowed pause between chunks. Routes that receive files must be listed in the server's `UPLOAD_PATHS`.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, PartialEq, Eq)]
@@ -28,12 +27,13 @@ pub(crate) struct Part {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Unreadable {
-    /// Not such a body, or cut short.
+    /// The body is truncated or is not `multipart/form-data`.
     Malformed,
     TooManyParts,
 }
 
-/// Fails with 413, or with 408 if the transfer stalls or breaks. A body that states a length over `limit` bytes is not read at all.
+/// Reads the body. Fails with 413 if it exceeds `limit` bytes, or with 408 if the transfer stalls or breaks. An
+/// oversized `Content-Length` is rejected before reading.
 pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
     let stated = headers
         .get(CONTENT_LENGTH)

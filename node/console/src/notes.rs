@@ -14,17 +14,17 @@ use crate::viewer::own_marks;
 use crate::viewer::tools::alert;
 use crate::words::{dated, person};
 
-/// The longest note that the API accepts, in bytes.
+/// The API's length limit for a note.
 pub(crate) const TEXT_MAX: usize = 4_000;
 
-/// The notes and the radiation alarm of a case; empty for a reader who may not see them, or if they cannot be read.
+/// Like `load`, but returns an empty response on error.
 pub(crate) async fn of(api: &ApiClient, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
     load(api, frame, inspection).await.unwrap_or_default()
 }
 
-/// The same, with the reason if they cannot be read.
+/// Loads a case's notes and radiation alarm. The response is empty if the user lacks permission.
 pub(crate) async fn load(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<pb::GetCaseworkResponse, Status> {
-    // A denied call counts as a security event.
+    // Check first, because a denied call counts as a security event.
     if !frame.may("CaseworkService/GetCasework") {
         return Ok(pb::GetCaseworkResponse::default());
     }
@@ -41,7 +41,7 @@ pub(crate) async fn load(api: &ApiClient, frame: &Frame, inspection: u64) -> Res
     found.map(tonic::Response::into_inner)
 }
 
-/// What radiates, such as "Cs-137, neutrons".
+/// Describes the detected radiation, such as "Cs-137, neutrons".
 pub(crate) fn radiation_label(alarm: &pb::RadiationAlarm) -> String {
     let mut parts = alarm.nuclides.clone();
     parts.extend(alarm.neutrons.then(|| say!("radiation-neutrons")));
@@ -51,7 +51,7 @@ pub(crate) fn radiation_label(alarm: &pb::RadiationAlarm) -> String {
     }
 }
 
-/// The radiation alarm with the port's safety instruction.
+/// Renders the radiation alarm with the port's safety instruction.
 pub(crate) fn radiation(casework: &pb::GetCaseworkResponse) -> Markup {
     html! {
         @if let Some(alarm) = &casework.radiation {
@@ -74,7 +74,7 @@ pub(crate) fn may_add(frame: &Frame, case: &pb::Inspection) -> bool {
         && frame.decides_at(&case.terminal)
 }
 
-/// The notes, oldest first, and the form for another.
+/// Renders the notes, oldest first, and the form for adding one.
 pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
     let may_add = may_add(frame, case);
     let labels: Vec<_> = own_marks(notes).collect();
@@ -116,7 +116,8 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection, notes: &[pb::CaseNot
     }
 }
 
-/// The form that saves a mark on an image. The viewer's script copies it for each new mark, and adds the view and the edges.
+/// Renders the form that saves a mark on an image. The viewer's script clones it for each new mark, and adds the view
+/// and coordinates.
 pub(crate) fn mark_form(frame: &Frame, inspection: u64) -> Markup {
     html! {
         form method="post" action=(format!("/case/{inspection}/notes")) data-saved=(say!("mark-saved")) {

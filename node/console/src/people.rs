@@ -53,7 +53,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
 }
 
 fn roles_for_people() -> impl Iterator<Item = pb::Role> {
-    // Roles are numbered by one byte.
+    // Role numbers fit into one byte.
     let all = (1..=255_i32).filter_map(|number| pb::Role::try_from(number).ok());
     all.filter(|one| !MACHINE_ROLES.contains(&one.as_str_name()))
 }
@@ -74,7 +74,7 @@ fn role_boxes(chosen: &[pb::Role]) -> Markup {
     }
 }
 
-/// The secret is part of the form, so that sending it twice shows the same link.
+/// Renders the invitation form. It includes the secret, so that resubmitting yields the same link.
 fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
     html! {
         form.stacked method="post" action=(PEOPLE) {
@@ -163,7 +163,7 @@ pub(crate) async fn change(
     let result = call(&api, &frame, &draft).await;
     match result {
         Ok(()) if matches!(draft.get("what"), "invite" | "reset") => {
-            // Shown only to the administrator whose browser sent this host name.
+            // Trusting the Host header is safe: the link is shown only to the administrator who sent it.
             let base = own_address(&headers, is_encrypted(&about)).unwrap_or_default();
             let content = html! {
                 label { span { (say!("people-link-hint")) } input #invitation readonly value=(format!("{base}/enrol?invitation={}", draft.get("secret"))); }
@@ -232,13 +232,14 @@ async fn call(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Statu
     }
 }
 
-/// Grants before it revokes, so that an officer who changes rank stays confirmed and logged in.
+/// Grants new roles before revoking old ones, so that an officer who changes rank stays confirmed and logged in.
 async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
     let (mut held, wanted) = (roles_in(draft, "held"), roles_in(draft, "role"));
     if wanted.is_empty() {
         return Err(Status::invalid_argument(say!("people-needs-role")));
     }
-    // That revocation can be refused, which would leave the other changes applied.
+    // Reject revoking one's own administrator role up front. The node may refuse it after the other changes have been
+    // applied.
     let administrator = pb::Role::Administrator;
     if frame.is_me(draft.get("name")) && held.contains(&administrator) && !wanted.contains(&administrator) {
         return Err(Status::invalid_argument(say!("people-own-administrator")));

@@ -1,4 +1,4 @@
-//! The Pilot page, and the switch of a lane from observing to enforcement.
+//! The Pilot page, and the page that switches a lane from observe-only to enforcement.
 
 mod checklist;
 mod results;
@@ -54,7 +54,7 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
     frame.page(View::Pilot, &title, "", &content)
 }
 
-/// Shows what the switch does to open cases, above the form that makes it.
+/// Shows how enforcement would affect open cases, and the form that enables it.
 async fn enforcement(api: ApiClient, frame: Frame, Path(lane): Path<u32>) -> Response {
     let title = say!("pilot-enforce", lane = lane.to_string());
     if !frame.may(PREVIEW_ENFORCEMENT) {

@@ -1,4 +1,4 @@
-//! What decides, and whether it still fits the port: policies and drift charts.
+//! The Policies page: drift charts, the list of policies, and a comparison with the active policy.
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -12,7 +12,7 @@ use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::say;
 use crate::words::{chart_name, container, hex, number, person, source_named, tier, time};
 
-/// Charts that are shown at once.
+/// Further charts are collapsed.
 const SHOWN: usize = 12;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -35,7 +35,7 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
         .await?
         .into_inner();
     let mut watched = charts.charts.clone();
-    // What is nearest to an alarm comes first.
+    // Charts with an alarm come first, then those closest to the limit.
     watched.sort_by_key(|chart| {
         (
             chart.alarm.is_none(),
@@ -130,7 +130,7 @@ fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
     }
 }
 
-/// What a policy of the cluster would make of the last containers.
+/// Shows how a stored policy would have assessed recent containers, compared with the active policy.
 pub(crate) async fn tried(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
     match judged(&api, &digest).await {
         Ok((name, tried)) => frame.page(View::Policies, &name, "", &differences(&name, &tried)),
@@ -198,7 +198,7 @@ fn differences(name: &str, tried: &pb::TryPolicyResponse) -> Markup {
     }
 }
 
-/// What was adrift has been looked into.
+/// Resets a drift chart after its alarm has been investigated.
 pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let request = pb::ResetChartRequest {

@@ -1,4 +1,4 @@
-//! Practising on cases that are long over: nothing is written, and what officers decided then is shown afterwards.
+//! Practice on completed cases. Nothing is recorded, and the actual decision is revealed after the user answers.
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -17,10 +17,10 @@ use crate::language::{phrase, say};
 use crate::viewer;
 use crate::words::{capital, ruling, tier};
 
-/// Cases that are looked at for one with an image.
+/// The maximum number of cases checked for an available image.
 const TRIES: usize = 60;
 
-/// Draws one of the last cases that officers decided, that has left the port, and that still has its image.
+/// Redirects to a random recent case that an officer decided, that has departed, and whose image is still stored.
 pub(crate) async fn draw(api: ApiClient) -> Response {
     let request = pb::SearchInspectionsRequest {
         tiers: vec![pb::Tier::Review.into(), pb::Tier::Exam.into()],
@@ -42,7 +42,7 @@ pub(crate) async fn draw(api: ApiClient) -> Response {
             return Redirect::to(&format!("/practice/{inspection}")).into_response();
         }
     }
-    let status = Status::not_found("hardly any container that was held has left the port yet; try again later");
+    let status = Status::not_found("too few held containers have left the port to practise on; try again later");
     refused(&status, "/queue")
 }
 
@@ -53,7 +53,7 @@ async fn has_image(api: &ApiClient, case: &pb::Inspection) -> bool {
     }
 }
 
-/// A case that is over. Those that are not are nobody's exercise.
+/// Loads a case. Fails unless it has departed, because open cases must not be used for practice.
 async fn over(api: &ApiClient, inspection: u64) -> Result<pb::Inspection, Status> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
@@ -64,7 +64,7 @@ async fn over(api: &ApiClient, inspection: u64) -> Result<pb::Inspection, Status
     match found.filter(|case| case.stage() == pb::Stage::Departed) {
         Some(case) => Ok(case),
         None => Err(Status::failed_precondition(
-            "this case is not over; practise on another one",
+            "this container has not departed; practise on another case",
         )),
     }
 }
@@ -91,7 +91,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
     };
     let decided = std::mem::take(&mut case.adjudications);
     case.image_reviews.clear();
-    // As it stood when an officer had to decide.
+    // Restore the state in which the officer saw the case.
     let held = case
         .conclusion
         .as_ref()

@@ -17,7 +17,7 @@ use crate::notes::radiation_label;
 use crate::words::{container, person, span, tier, time};
 use crate::{selection, targeting, verdict};
 
-/// From then on a case is about to be late.
+/// Deadlines closer than this are highlighted.
 const SOON_MS: u64 = 5 * 60_000;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -78,7 +78,8 @@ pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     parts.await.map_or_else(|status| failed(&status), Markup::into_response)
 }
 
-/// The cases, and the requests that the reader can approve. Those may be about containers that are not in the queue.
+/// Loads the cases, and the requests that the user can approve. A request may concern a container that is not in the
+/// queue.
 async fn load(
     api: &ApiClient,
     frame: &Frame,
@@ -184,7 +185,7 @@ fn radiation(case: &pb::WaitingCase) -> Markup {
     }
 }
 
-/// Who works on it, or a button to take it.
+/// Renders the officer who has reserved the case, or a button to reserve it.
 fn officer(frame: &Frame, now: u64, inspection: &pb::Inspection) -> Markup {
     html! {
         @if let Some(reserved) = reservation(inspection, now) {

@@ -1,4 +1,4 @@
-//! The reading room: an analyst's images, the room's state, disagreements, and practice.
+//! The reading room, where analysts review X-ray images: the work page, an overview, disputes and practice.
 
 mod dispute;
 mod exercise;
@@ -46,7 +46,7 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/reading/practice/{exercise}/image", get(exercise::image))
 }
 
-/// A page of the room. `state` stands beside its tabs.
+/// Renders a reading room page, with `state` next to the tabs.
 fn room_page(frame: &Frame, current: &str, live: &str, state: &Markup, content: &Markup) -> Response {
     let tabs = [
         (WORK, READ, say!("room-read")),
@@ -69,7 +69,7 @@ fn room_page(frame: &Frame, current: &str, live: &str, state: &Markup, content: 
     frame.page(View::Reading, &say!("room-title"), live, &content)
 }
 
-/// The answer to a script: a part of a page, or why there is none.
+/// Responds to a script's request with an HTML fragment or an error message.
 fn part(result: Result<Markup, Status>) -> Response {
     match result.map_err(Problem::Node) {
         Ok(part) => part.into_response(),

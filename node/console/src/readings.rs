@@ -1,4 +1,4 @@
-//! What the devices measured, as the pages need it.
+//! Loads raw device readings, and converts X-ray image strips to PNG.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::material;
 
-/// The readings of one device in a pass; for pass 0, in the last one that it spoke in.
+/// Loads one device's readings for a pass. Pass 0 selects the latest pass with readings from that device.
 pub(crate) async fn of(api: &ApiClient, inspection: u64, device: &str, pass: u32) -> Result<Vec<Content>, Status> {
     let source = pb::ReadingSource {
         inspection,
@@ -36,11 +36,11 @@ pub(crate) async fn load(api: &ApiClient, target: pb::get_reading_request::Targe
     Ok(found)
 }
 
-/// An X-ray image: how much the beam lost on its way, in nepers, row after row.
+/// An X-ray image, assembled from strips. It is rendered from each pixel's attenuation in nepers.
 pub(crate) struct Picture {
     pub(crate) width: usize,
     pub(crate) height: usize,
-    /// Millimetres of a column and of a row.
+    /// The physical width of a column and height of a row.
     pub(crate) column_mm: f64,
     pub(crate) row_mm: f64,
     /// The row of the container's roof.
@@ -48,15 +48,16 @@ pub(crate) struct Picture {
     strips: Vec<pb::ImageStrip>,
 }
 
-/// What a pixel of the open beam has in corrected images.
+/// The pixel value of the unattenuated beam in corrected images.
 const OPEN: f32 = 60_000.0;
-/// Beyond this hardly any detector tells one value from the next, nepers.
+/// Few detectors can resolve attenuation beyond this.
 pub(crate) const LOST_MAX: f32 = 9.0;
-/// Pixels of the largest picture that is drawn.
+/// Larger images are not rendered.
 const PIXELS_MAX: usize = 16 << 20;
 
 impl Picture {
-    /// Puts the strips together. None without any, or if they do not fit.
+    /// Assembles the image strips in `contents`. Returns `None` if there are none, or if they are inconsistent or too
+    /// large.
     pub(crate) fn of(contents: &[Content]) -> Option<Self> {
         let strips: BTreeMap<u32, &pb::ImageStrip> = contents
             .iter()
@@ -95,8 +96,8 @@ impl Picture {
         })
     }
 
-    /// The width and height of the PNG, whose pixels are square so that objects keep their shape. The coarser direction is
-    /// stretched, unless that would exceed the size limit.
+    /// Returns the width and height of the PNG, whose pixels are square so that objects keep their shape. The coarser
+    /// axis is stretched, unless that would exceed the size limit.
     pub(crate) fn drawn_size(&self) -> (usize, usize) {
         let finer = self.column_mm.min(self.row_mm);
         let stretched = |count: usize, mm: f64| ((count as f64 * mm / finer).round() as usize).max(count);
@@ -110,13 +111,13 @@ impl Picture {
         }
     }
 
-    /// Pixels of the PNG per column and per row of the scanner.
+    /// Returns the PNG pixels per scanner column and per scanner row.
     pub(crate) fn stretch(&self) -> (f64, f64) {
         let (width, height) = self.drawn_size();
         (width as f64 / self.width as f64, height as f64 / self.height as f64)
     }
 
-    /// The endpoints of the low and the high beam in MeV, if every strip has both.
+    /// Returns the endpoint energies of the low and high beam in MeV, if all strips have the same pair.
     pub(crate) fn two_energies(&self) -> Option<[f32; 2]> {
         let of = |strip: &pb::ImageStrip| match &strip.energies[..] {
             [low, high] if 2_000 <= low.endpoint_kev && low.endpoint_kev < high.endpoint_kev => {
@@ -129,7 +130,8 @@ impl Picture {
         alike.then(|| first.map(|kev| kev as f32 / 1000.0))
     }
 
-    /// The attenuation of each pixel at one of the energies. Missing columns count as open beam.
+    /// Returns the row-major attenuation in nepers at the energy that `pick` selects. Missing columns count as
+    /// unattenuated.
     fn lost(&self, pick: fn(&[pb::EnergyImage]) -> Option<&pb::EnergyImage>) -> Vec<f32> {
         let value = |bytes: &[u8], at: usize| f32::from(u16::from_be_bytes([bytes[2 * at], bytes[2 * at + 1]]));
         let mut lost = vec![0.0; self.width * self.height];
@@ -153,8 +155,8 @@ impl Picture {
         lost
     }
 
-    /// As a PNG: in grey, or `deep` for the viewer's script, with the high 8 of 12 bits in red, the low 4 in green, and the
-    /// material in blue.
+    /// Encodes the image as a greyscale PNG. With `full_depth`, encodes it as RGB for the viewer's script: the high 8
+    /// of 12 bits in red, the low 4 in green, and the material in blue.
     pub(crate) fn png(&self, deep: bool) -> Result<Vec<u8>, png::EncodingError> {
         self.encode(self.drawn_size(), deep)
     }
@@ -204,7 +206,8 @@ impl Picture {
     }
 }
 
-/// The grey of each of 256 steps of attenuation: a damped histogram equalisation, like the viewer's automatic contrast.
+/// Maps each of 256 attenuation steps to a grey level by damped histogram equalisation, like the viewer's automatic
+/// contrast.
 fn greys(steps: &[u8]) -> [u8; 256] {
     let mut counts = [0_u32; 64];
     for step in steps {

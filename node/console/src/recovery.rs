@@ -1,4 +1,5 @@
-//! The freeze after a restore: what may be lost, placing those holds again, and the two confirmations.
+//! The page for the release freeze after a restore. Officers review what may have been lost, place missing holds again,
+//! and end the freeze with two confirmations.
 
 use axum::Router;
 use axum::extract::{Form, Query};
@@ -28,7 +29,7 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 async fn page(api: ApiClient, frame: Frame, Query(mut query): Query<Vec<(String, String)>>) -> Response {
-    // A link must not tick entries for the officer.
+    // Drop other parameters, so that a link cannot preselect entries.
     query.retain(|(name, _)| name == "done");
     show(&api, &frame, &Draft::new(query)).await
 }
@@ -86,7 +87,7 @@ async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Str
     }
 }
 
-/// The entry numbers in all fields of this name. A field can have several, separated by commas.
+/// Parses the entry numbers in all fields called `name`. Each field may hold a comma-separated list.
 fn numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
     let fields = draft.fields.0.iter().filter(|(field, _)| field == name);
     fields
@@ -182,7 +183,8 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
     }
 }
 
-/// One checkbox for each group of routine entries. It carries their numbers, so it covers none that opens later.
+/// Renders one checkbox per group of routine entries. Its value lists their numbers, so it cannot accept entries added
+/// later.
 fn accept_together(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
     let [exits, verdicts] = [Check::Exit, Check::Verdict]
         .map(|check| Vec::from_iter(open.iter().filter(|one| one.check() == check).map(|one| one.number)));
@@ -240,7 +242,7 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
     }
 }
 
-/// `accepted` is the state of the entry's checkbox, if the reader confirms.
+/// Renders an entry's controls. `accepted` is its checkbox state, or `None` for no checkbox.
 fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> Markup {
     html! {
         div.ticks {
@@ -257,7 +259,8 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
     }
 }
 
-/// `any_container` is whether some entry has its own button, which submits this form too.
+/// Renders the form that places holds. `has_holdable_entries` is true if any entry has its own hold button, which also
+/// submits this form.
 fn holds(frame: &Frame, missing: usize, any_container: bool) -> Markup {
     html! {
         form.panel.stacked #holds method="post" action=(HOLDS) {
@@ -272,7 +275,7 @@ fn holds(frame: &Frame, missing: usize, any_container: bool) -> Markup {
     }
 }
 
-/// `draft` is the reader's own confirmation, if one is due.
+/// Renders the confirmations so far. `draft` holds the user's form if they can confirm.
 fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Option<&Draft>) -> Markup {
     let count = recovery.confirmations.len();
     let button = match count {

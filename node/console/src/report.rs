@@ -1,4 +1,4 @@
-//! A case as one HTML file that needs no server and runs no script: screened without a cluster, or from an evidence pack.
+//! Renders a case as a self-contained HTML file without scripts, for offline screening and for evidence packs.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -18,7 +18,7 @@ pub struct Report<'a> {
     pub case: &'a pb::Inspection,
     /// The image strips and radiation samples that the evidence was made from.
     pub readings: &'a [Content],
-    /// The sources that the policy weighs and that were not given.
+    /// The modalities that the policy uses but that had no input.
     pub not_checked: &'a [pb::Modality],
     /// Files, policy and assumptions, each with a label.
     pub inputs: &'a [(&'a str, String)],
@@ -29,14 +29,14 @@ pub struct Report<'a> {
 pub struct CaseRecord<'a> {
     /// The case in the full view.
     pub case: &'a pb::Inspection,
-    /// Its events.
+    /// The case's events.
     pub timeline: &'a [pb::Event],
-    /// The readings behind a piece of evidence; empty if there are none.
+    /// Returns the raw readings for a piece of evidence, or an empty list if there are none.
     pub readings: &'a dyn Fn(&pb::Evidence) -> Vec<Content>,
 }
 
 impl Report<'_> {
-    /// The page, with its image and styles embedded.
+    /// Renders the page, with its image and styles embedded.
     pub fn html(&self) -> String {
         let case = self.case;
         let of = |modality: pb::Modality| case.evidence.iter().find(|one| one.modality() == modality);
@@ -61,17 +61,17 @@ impl Report<'_> {
 }
 
 impl CaseRecord<'_> {
-    /// Its status and the reason for it.
+    /// Renders the case's status and the reason for it.
     pub fn headline(&self) -> Markup {
         html! { p.verdict { (verdict::sentence(self.case)) } (verdict::key_facts(self.case)) }
     }
 
-    /// Rulings, referrals, holds and approvals.
+    /// Renders rulings, referrals, holds and approvals.
     pub fn decisions(&self) -> Markup {
         history::decisions(self.case, self.timeline)
     }
 
-    /// The visit, the declaration, the images, the other detectors and the score breakdown.
+    /// Renders the visit, the declaration, the images, the other detectors and the score breakdown.
     pub fn evidence(&self) -> Markup {
         let case = self.case;
         html! {
@@ -82,7 +82,7 @@ impl CaseRecord<'_> {
             @for scan in viewer::scans(case) { (scan_section(case, &scan, &(self.readings)(scan.evidence))) }
             @for one in viewer::measured(case).filter(|one| !viewer::is_image(one.modality())) {
                 @let chart = evidence::chart_of(one).map_or_else(|| Some(evidence::score(one)), |draw| draw(&(self.readings)(one)));
-                // The other charts are drawn for a third of the page.
+                // All charts except radiation are sized for a third of the page width.
                 @let width = (one.modality() != pb::Modality::Radiation).then_some("max-width: 440px");
                 section.rule { (evidence::section(case, one, &html! { div style=[width] { (chart.unwrap_or_default()) } })) }
             }
@@ -91,7 +91,8 @@ impl CaseRecord<'_> {
     }
 }
 
-/// A page with the console's styles embedded. It may load nothing but images from `data:` addresses.
+/// Renders a page with the console's styles embedded. Its content security policy only allows loading images from
+/// `data:` URLs.
 pub fn standalone_page(title: &str, body: &Markup) -> String {
     let page = html! {
         (DOCTYPE)

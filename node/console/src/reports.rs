@@ -31,7 +31,7 @@ use crate::frame::{Frame, View, refused};
 use crate::language::say;
 use crate::typed;
 
-/// Each report with its name in addresses and files.
+/// Each report kind with its name in URLs and file names.
 const KINDS: [(pb::ReportKind, &str); 7] = [
     (pb::ReportKind::Kpi, "kpi"),
     (pb::ReportKind::Fairness, "fairness"),
@@ -42,7 +42,7 @@ const KINDS: [(pb::ReportKind, &str); 7] = [
     (pb::ReportKind::Compliance, "compliance"),
 ];
 
-/// The fields that compare two periods or two groups of lanes.
+/// The form fields for comparing two periods or two groups of lanes.
 const COMPARISON: [&str; 5] = [
     "compare_since",
     "compare_until",
@@ -139,7 +139,7 @@ fn request(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::GetRepor
     })
 }
 
-/// The report as a file, if a format is named.
+/// Returns the report as a file download, or `None` if `format` is empty.
 fn download(report: &pb::Report, name: &str, format: &str) -> Result<Option<Response>, Problem> {
     let (kind, content) = match format {
         "" => return Ok(None),
@@ -182,7 +182,8 @@ fn tab(kind: pb::ReportKind) -> String {
     }
 }
 
-/// `first_day` is that of a named period. The form shows it as a date, so that submitting the form keeps the period.
+/// Renders the filter form. `first_day` is the start of a named period such as "this week". It prefills the date field,
+/// so that submitting the form keeps the period.
 fn form(kind: pb::ReportKind, name: &str, draft: &Draft, first_day: Option<Date>) -> Markup {
     let named = first_day.map(|day| Draft::new(vec![("since".to_owned(), day.to_string())]));
     let comparing = COMPARISON.iter().any(|field| !draft.get(field).is_empty());
@@ -210,7 +211,7 @@ fn form(kind: pb::ReportKind, name: &str, draft: &Draft, first_day: Option<Date>
     }
 }
 
-/// A report with every kind of cell, whose first row has this label.
+/// Builds a report with every kind of cell. `label` is the title of its first row.
 #[cfg(test)]
 fn sample(label: &str) -> pb::Report {
     use pb::report_cell::Content;

@@ -1,4 +1,4 @@
-//! Phased rollout: a shadow or canary run next to the active policy, and the candidates with their checkpoints.
+//! The policy rollout page: the shadow or canary run, and the candidate policies with their activation requirements.
 
 mod candidates;
 mod run;
@@ -47,7 +47,7 @@ async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Stri
     }
 }
 
-/// Returns the name of the confirmation.
+/// Executes the submitted action. Returns the `done` value that selects the confirmation message.
 async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static str, Problem> {
     let mut client = RolloutServiceClient::new(api.clone());
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());

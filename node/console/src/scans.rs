@@ -1,5 +1,5 @@
-//! The scans of a case by installed scanners and repeat passes: their list, their original files, and the form that names the right
-//! container.
+//! A case's scans from installed scanners and repeat passes: the list, the original files, and the form that assigns a
+//! scan to the correct container.
 
 use axum::Router;
 use axum::extract::{Form, Path};
@@ -108,7 +108,7 @@ fn form(frame: &Frame, inspection: u64, scan: &str, draft: &Draft) -> Markup {
     }
 }
 
-/// The section of the case page. It has the images that the top of the page does not show.
+/// Renders the scans section of the case page, including any images not shown at the top of the page.
 pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     if case.scans.is_empty() {
         return Markup::default();

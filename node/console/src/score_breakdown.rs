@@ -1,4 +1,5 @@
-//! The score breakdown: each family's score as a sum on one scale, all reasons, and the limits of the evidence.
+//! Renders the score breakdown: a waterfall chart per threat family on a common scale, all reasons, and the limitations
+//! of the evidence.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -8,13 +9,13 @@ use crate::language::{of_code, say};
 use crate::verdict::{finding, why};
 use crate::words::{chance, decibels, family_named, source, source_named, tier};
 
-/// The scale of all rows, decibels.
+/// The range of the common scale, in decibans.
 const SCALE_MIN: f64 = -44.0;
 const SCALE_MAX: f64 = 20.0;
-/// A smaller contribution is not mentioned beside its source, in milli-decibans.
+/// Smaller contributions are not mentioned next to their source.
 const NOTICEABLE: i32 = 1_000;
 
-/// The position on the scale, in per cent.
+/// Returns a score's position on the scale, in percent.
 fn x(milli: i32) -> f64 {
     ((f64::from(milli) / 1000.0 - SCALE_MIN) / (SCALE_MAX - SCALE_MIN) * 100.0).clamp(0.0, 100.0)
 }
@@ -27,13 +28,14 @@ fn name(sum: &pb::FamilyExplanation) -> String {
     family_named(sum.family(), &sum.custom_family)
 }
 
-/// The verdict that the headline and the explanation are about: that of its leading scan, or else its conclusion.
+/// Returns the verdict that the headline and explanation refer to: the leading scan's if there is such a scan,
+/// otherwise the case's conclusion.
 pub(crate) fn explained(case: &pb::Inspection) -> Option<&pb::Conclusion> {
     let scan = case.scans.iter().find(|scan| scan.leading);
     scan.map_or(&case.conclusion, |scan| &scan.verdict).as_ref()
 }
 
-/// The sum of the family that a reason names.
+/// Returns the explanation for the threat family that `reason` refers to.
 fn sum_of<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::FamilyExplanation> {
     let Some(Reason::ScoreReached(score)) = &reason.reason else {
         return None;
@@ -42,7 +44,7 @@ fn sum_of<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::F
     sums.find(|sum| sum.family == score.family && sum.custom_family == reason.custom_family)
 }
 
-/// The sum of the family in the headline.
+/// Returns the explanation for the threat family in the headline.
 pub(crate) fn leading(case: &pb::Inspection) -> Option<&pb::FamilyExplanation> {
     sum_of(case, case.headline.as_ref()?.cause.as_ref()?)
 }
@@ -53,8 +55,8 @@ fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
         && device.is_none_or(|device| *device == term.source)
 }
 
-/// Whether a source raised a score that reached a threshold (any score, if none did), or has a finding that stops the container.
-/// True if that is not known.
+/// Returns whether `evidence` raised a score that reached a threshold (or any score, if none did), or has a finding
+/// that stops the container. Defaults to true if this cannot be determined.
 pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
     let (Some(explanation), Some(concluded)) = (&case.explanation, explained(case)) else {
         return true;
@@ -83,7 +85,7 @@ pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> boo
         || reasons.any(|one| matches!(&one.reason, Some(Reason::Found(code)) if has(code)))
 }
 
-/// How many regions of an image are marked. Only an image that shows the whole load can have "no anomalies".
+/// Renders the number of marked regions. "No anomalies" is shown only if the image covers the whole load.
 pub(crate) fn anomalies(case: &pb::Inspection, image: &pb::Evidence, count: usize) -> Markup {
     let unreadable = case
         .image_reviews
@@ -105,7 +107,8 @@ pub(crate) fn anomalies(case: &pb::Inspection, image: &pb::Evidence, count: usiz
     }
 }
 
-/// Which way a source moves the family in the headline, and whether it was inconclusive or left out.
+/// Renders whether `evidence` raises or lowers the headline family's score, and whether it was inconclusive or not
+/// scored.
 pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
     let leading = leading(case);
     let Some(sum) = leading.or_else(|| case.explanation.as_ref()?.families.first()) else {
@@ -133,7 +136,7 @@ pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
     }
 }
 
-/// The score breakdown of the conclusion, collapsed unless `open`.
+/// Renders the conclusion's score breakdown, collapsed unless `open` is set.
 pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
     let (Some(concluded), Some(explanation)) = (explained(case), &case.explanation) else {
         return Markup::default();
@@ -171,7 +174,8 @@ fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
     }
 }
 
-/// A reason; for a score, with the sources without which it would stay below its threshold.
+/// Describes a reason. For a score, also lists the decisive sources: removing any one would put the score below its
+/// threshold.
 fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
     let (Some(sum), Some(Reason::ScoreReached(score))) = (sum_of(case, reason), &reason.reason) else {
         return why(reason, None);
@@ -193,7 +197,7 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
     }
 }
 
-/// The sources that were inconclusive or incomplete, with the cause if a finding gives it.
+/// Lists the inconclusive or incomplete sources, with the cause if a finding gives one.
 fn limits_of_evidence(case: &pb::Inspection, explanation: &pb::Explanation) -> Vec<Markup> {
     let limit = |view: &pb::SourceView| {
         let source = source_named(view.modality(), &view.sensor_kind);
@@ -210,7 +214,7 @@ fn limits_of_evidence(case: &pb::Inspection, explanation: &pb::Explanation) -> V
     explanation.sources.iter().filter_map(limit).collect()
 }
 
-/// The finding that says why a source could not see everything.
+/// Returns the finding that explains why a source was inconclusive or incomplete.
 fn limit_cause(evidence: &pb::Evidence) -> Option<&pb::Finding> {
     let mut findings = evidence.findings.iter().filter_map(|noted| noted.finding.as_ref());
     let routine = ["CONTAINER_LOCATED", "LOAD_SIGNATURE"];
@@ -334,7 +338,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
     }
 }
 
-/// Both thresholds as lines through a row.
+/// Draws the review and examination thresholds as vertical lines through a row.
 fn threshold_lines(sum: &pb::FamilyExplanation, from: u32) -> Markup {
     let exam = if tier_reached(sum) == pb::Tier::Exam {
         "kx"
@@ -374,7 +378,7 @@ mod tests {
         let shown = sum(&one, true).into_string();
         let place = |text: &str| shown.find(text).unwrap_or_else(|| panic!("{text}: {shown}"));
         assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 points above"));
-        // The last step ends where the sum does.
+        // The last step ends at the total score.
         assert!(shown.contains(&format!("x1=\"{}\" x2=\"{}\" y1=\"16\"", at(8_000), at(8_000))));
         assert!(shown.contains("No contribution: NQR coil"));
     }

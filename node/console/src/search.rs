@@ -87,7 +87,7 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, P
         groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
     }
     if plan.traders && frame.may(traders::SEARCH) {
-        // The other results stand while the personal data store is unavailable.
+        // Still show the other results if the personal data store is unavailable.
         let found = traders::group(api, &plan.text, plan.filtered).await;
         groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
     }
@@ -105,7 +105,7 @@ async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, P
     })
 }
 
-/// Links to the bill of lading and the vessel calls that the text names; none if it names neither.
+/// Renders links to the bill of lading and vessel calls that match `text`. Returns `None` if nothing matches.
 async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
     let mut links = Vec::new();
     if frame.may("VisitService/GetBill") {
@@ -165,7 +165,7 @@ async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Prob
     }))
 }
 
-/// None without results.
+/// Renders the results for one scope. Returns `None` if there are none.
 fn group(draft: &Draft, scope: Scope, text: &str, page: &pb::SearchInspectionsResponse) -> Option<Markup> {
     let title = match scope {
         Scope::Container => say!("lookup-by-container", text = text),

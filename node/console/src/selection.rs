@@ -19,13 +19,13 @@ pub(crate) fn channel(channel: pb::Channel) -> Option<String> {
     })
 }
 
-/// The tier of its conclusion, or that of a more suspicious scan.
+/// Returns the tier of the case's conclusion, or of a scan if that is more suspicious.
 pub(crate) fn proposed_tier(case: &pb::Inspection) -> Option<pb::Tier> {
     let proposed = Some(case.proposed_tier()).filter(|tier| *tier != pb::Tier::Unspecified);
     proposed.or(case.conclusion.as_ref().map(pb::Conclusion::tier))
 }
 
-/// The tier of a case's verdict, unless that is a review only because an analyst had to read the image.
+/// Returns the verdict's tier, or `Release` if the tier is `Review` only because an analyst had to read the image.
 pub(crate) fn recommendation(case: &pb::Inspection, verdict: &pb::Conclusion) -> pb::Tier {
     match case.proposed_tier() {
         pb::Tier::Release => pb::Tier::Release,
@@ -33,7 +33,7 @@ pub(crate) fn recommendation(case: &pb::Inspection, verdict: &pb::Conclusion) ->
     }
 }
 
-/// The engine's proposal, or else the channel, for a list.
+/// Renders the recommended tier for a list row, falling back to the channel.
 pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
     match (proposed_tier(case), channel(case.channel())) {
         (Some(proposed), _) => tier(proposed),
@@ -42,8 +42,9 @@ pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// Whether the ledger applies the four-eyes rules for a tier to a case. A selection for an examination counts as that conclusion, and
-/// so does any channel without a conclusion, and the suspicion of a scan.
+/// Returns whether the ledger applies the four-eyes rules of `tier` to this case. Besides the conclusion's tier, this
+/// matches a selection for examination, the highest suspicion among the scans, and the channel if there is no
+/// conclusion.
 pub(crate) fn counts_as(case: &pb::Inspection, tier: pb::Tier) -> bool {
     match (case.channel(), &case.conclusion) {
         (pb::Channel::Examination, _) if tier == pb::Tier::Exam => true,
@@ -74,8 +75,8 @@ pub(crate) fn facts(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// The parties, for a reader who may see them. Others do not ask: a denied call counts as a security event. `history` gives the
-/// address of a trader's history.
+/// Renders the parties. Skips the call if the user lacks permission, because a denied call counts as a security event.
+/// `history_url` maps a trader's name to their history page.
 pub(crate) async fn parties(
     api: &ApiClient,
     frame: &Frame,

@@ -1,4 +1,4 @@
-//! The analyst's workstation: a scan that fills the window, beside the declared goods and a verdict.
+//! The analyst's workstation: a full-window scan next to the declared goods and the verdict form.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -13,7 +13,7 @@ use crate::viewer::{self, Scan, images};
 use crate::words::{container, dated, hex, number, source};
 use crate::{declaration, notes, verdict};
 
-/// Findings that tell an analyst what the image cannot show.
+/// Finding codes for parts of the load that the image does not show.
 const LIMITS: [&str; 3] = ["NOT_PENETRATED", "COLUMNS_MISSING", "IMAGE_UNUSABLE"];
 
 fn unavailable(status: &Status) -> Film {
@@ -23,7 +23,8 @@ fn unavailable(status: &Status) -> Film {
     }
 }
 
-/// One film for each of `scans`, then every image of a record that has several: the evidence keeps only one of those.
+/// Returns one viewer image per scan, followed by all original images of multi-image records, because the evidence
+/// contains only one of them.
 pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<'_>]) -> Vec<Film> {
     let mut named = Vec::new();
     for scan in scans {
@@ -59,7 +60,7 @@ pub(crate) async fn films(api: &ApiClient, case: &pb::Inspection, scans: &[Scan<
     captioned.collect()
 }
 
-/// Which container of a shared image is meant.
+/// For an image of two containers, returns a hint about which one belongs to this case.
 fn share(evidence: &pb::Evidence) -> Option<String> {
     match detail(evidence, "SHARED_IMAGE") {
         "" => None,
@@ -69,8 +70,8 @@ fn share(evidence: &pb::Evidence) -> Option<String> {
     }
 }
 
-/// For an image of two containers that is read as a whole: the choice of one verdict for both. A script enables it once the other
-/// container's goods are shown.
+/// Renders a checkbox that applies the verdict to both containers of an image that is read as a whole. A script enables
+/// it once the other container's goods are shown.
 pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
     let is_whole = |one: &&pb::Evidence| share(one) == Some(say!("station-either"));
     let pass = case.evidence.iter().find(is_whole).map(|one| one.pass);
@@ -84,7 +85,7 @@ pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// The container's number, and what must be known to read its image.
+/// Renders the container number and the context needed to read its image.
 pub(crate) fn heading(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
     let size = case.manifest.as_ref().map_or("", |one| &one.size_type);
     html! {
@@ -97,7 +98,7 @@ pub(crate) fn heading(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
     }
 }
 
-/// The declared goods, and what the image analysis found.
+/// Renders the declared goods and the findings of the image analysis.
 pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
     let undeclared = pb::Manifest::default();
     let manifest = case.manifest.as_ref().unwrap_or(&undeclared);
@@ -139,7 +140,7 @@ pub(crate) fn facts(case: &pb::Inspection, scans: &[Scan<'_>]) -> Markup {
     }
 }
 
-/// A viewer beside `about` and `panel`, of which `about` scrolls.
+/// Lays out the viewer next to the scrollable `details` and the fixed `panel`.
 pub(crate) fn sheet(key: &str, figure: &Markup, about: &Markup, panel: &Markup) -> Markup {
     html! {
         article.scan-sheet data-sheet=(key) {
@@ -158,8 +159,8 @@ pub(crate) fn verdict_name(verdict: pb::ImageVerdict) -> String {
     }
 }
 
-/// The marks and the verdict. Only a script can tell that the image was shown, so only a script enables the form.
-/// One that is not `recorded` has neither texts nor "unreadable".
+/// Renders the form for marks and the verdict. It starts disabled, because only a script can confirm that the image was
+/// displayed. Unless `recorded` is set, the text fields and the "unreadable" option are omitted.
 pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Markup {
     use pb::ImageVerdict::{Clear, Suspicious, Unreadable};
     let verdicts = [(Clear, "c"), (Suspicious, "s"), (Unreadable, "r")];
@@ -193,7 +194,7 @@ pub(crate) fn verdict_panel(action: &str, recorded: bool, fields: &Markup) -> Ma
     }
 }
 
-/// Reads that form. The fields of each mark follow each other, beginning with `view`.
+/// Parses the verdict form. Each mark's fields are consecutive and start with `view`.
 pub(crate) fn report(sent: &Fields) -> Result<pb::ImageReport, Status> {
     let verdict = pb::ImageVerdict::from_str_name(sent.get("verdict"));
     let verdict = verdict.ok_or_else(|| Status::invalid_argument(say!("station-unchosen")))?;

@@ -1,4 +1,4 @@
-//! Targeting: holds, rules, watch-list hits, the actions that take two officers, and the scan budget.
+//! The targeting pages: holds, rules, watch-list hits, four-eyes approvals and the scan budget.
 
 mod approvals;
 mod backtest;
@@ -47,7 +47,7 @@ fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
     TargetingServiceClient::new(api.clone())
 }
 
-/// One of the three pages. `done` names what the request before it did.
+/// Renders one of the three tabs. `done` selects the confirmation message for the preceding action.
 fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
     let tabs = [
         (HOLDS, say!("holds-tab")),
@@ -73,7 +73,7 @@ fn tab(frame: &Frame, current: &str, done: &str, content: &Markup) -> Response {
         (notice(confirmation))
         h1 { (say!("targeting-title")) }
         nav.subviews aria-label=(say!("targeting-title")) {
-            // Other agencies have only their holds here.
+            // Other agencies see only the holds tab.
             @for (address, name) in tabs.iter().filter(|(address, _)| *address == current || frame.may("TargetingService/ListRules")) { a href=(address) aria-current=[(*address == current).then_some("page")] { (name) } }
         }
         (content)

@@ -1,4 +1,5 @@
-//! Today: a supervisor's first page. Key figures with their last seven days, each linked to the list behind it.
+//! The Today dashboard, a supervisor's start page. Each tile shows a key metric with its seven-day trend, and links to
+//! the underlying list.
 
 use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};
@@ -18,21 +19,21 @@ const REPORT: &str = "ReportService/GetReport";
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Vessels that arrive within this time are due.
 const DUE_WITHIN_MS: u64 = 3 * DAY_MS;
-/// The lines of a list in a tile.
 const LINES: usize = 3;
 
-/// What the ledger says now.
+/// The current state, read from the ledger.
 struct Now {
     cases: pb::ListCasesResponse,
     requests: Vec<pb::PendingApproval>,
     budget: pb::GetSelectionStatusResponse,
     calls: pb::ListVesselCallsResponse,
     room: pb::GetReadingRoomResponse,
-    /// When the policy was activated, if the trends go back further.
+    /// The policy's activation time, if it lies within the seven-day trend window.
     policy_since: Option<u64>,
 }
 
-/// What the search index says about the last seven days. It may be unavailable while the rest is not.
+/// Statistics for the last seven days, read from the search index. The index can be unavailable independently of the
+/// ledger.
 #[derive(Default)]
 struct Week {
     days: pb::ReportSection,
@@ -108,7 +109,7 @@ async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
 
 async fn week(api: &ApiClient, frame: &Frame) -> Week {
     let read = async {
-        // A role for one terminal reads no report.
+        // Roles restricted to one terminal may not read reports.
         let mut days = None;
         if frame.may(REPORT) {
             let request = pb::GetReportRequest {
@@ -139,7 +140,7 @@ async fn week(api: &ApiClient, frame: &Frame) -> Week {
 }
 
 impl Week {
-    /// A column, oldest day first. Durations are in milliseconds.
+    /// Returns a column's daily values, oldest first. Durations are in milliseconds.
     fn series(&self, id: &str) -> Vec<Option<u64>> {
         let at = self.days.columns.iter().position(|one| one.id == id);
         let value = |row: &pb::ReportRow| match row.cells.get(at?)?.content.as_ref()? {
@@ -155,15 +156,15 @@ impl Week {
     }
 }
 
-/// One figure of the page.
+/// A dashboard tile for one metric.
 struct Tile {
     id: &'static str,
     title: String,
     link: String,
     figure: String,
-    /// What the figure counts.
+    /// The label shown after the value.
     unit: String,
-    /// What somebody has to act on.
+    /// A warning that needs action.
     alert: Option<Markup>,
     details: Markup,
     trend: Markup,
@@ -200,7 +201,7 @@ fn tiles(frame: &Frame, now: &Now, week: &Week) -> Markup {
     }
 }
 
-/// None for a port without a reading room.
+/// Builds the tile for unread scans. Returns `None` if the port has no reading room.
 fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
     (room.enabled || room.waiting > 0).then(|| Tile {
         id: "unread",
@@ -263,7 +264,7 @@ fn approvals(frame: &Frame, now: &Now, week: &Week) -> Tile {
     }
 }
 
-/// The calls that have containers still to come, and are due or of unknown date. The earliest comes first.
+/// Returns the vessel calls that still have expected containers and are due or undated, earliest first.
 fn due(calls: &[pb::VesselCallSummary], now: u64) -> Vec<(Option<u64>, &pb::VesselCallSummary)> {
     let expected = calls.iter().filter(|one| one.expected > 0);
     let dated = expected.map(|one| {
@@ -369,7 +370,7 @@ fn or_dash(value: Option<u64>, show: fn(u64) -> String) -> String {
     value.map_or_else(|| "–".to_owned(), show)
 }
 
-/// A bar for each day that has a value, and the last day beside the mean of the others.
+/// Renders a sparkline with one bar per day with data, and compares the last day with the mean of the others.
 fn trend(what: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
     const HEIGHT: u64 = 36;
     const STEP: usize = 14;
@@ -396,7 +397,7 @@ fn trend(what: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
     }
 }
 
-/// What a visitor of the demo can do first.
+/// Renders suggested first steps for the demo.
 fn suggestions() -> Markup {
     let link = |address: &str, text: String| html! { a href=(address) { (text) } };
     html! {

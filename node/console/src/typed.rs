@@ -1,11 +1,12 @@
-//! Dates, times and decimal numbers as people type them into forms. Dates and times are those of the port's time zone.
+//! Parses and formats the dates, times and decimal numbers in forms. Dates and times are in the port's time zone.
 
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 
 use crate::language::{Language, language, number, zone};
 
-/// A date as `2026-01-05` or `5.1.2026`. Slashes are not accepted, since countries disagree on their order.
+/// Parses a date written as `2026-01-05` or `5.1.2026`. Rejects slashes, for which the order of day and month varies by
+/// country.
 pub(crate) fn date(text: &str) -> Option<Date> {
     let parts: Vec<&str> = text.split(['-', '.']).collect();
     let [year, month, day] = match (&parts[..], text.contains('-'), text.contains('.')) {
@@ -19,17 +20,17 @@ pub(crate) fn date(text: &str) -> Option<Date> {
     (1970..9000).contains(&date.year()).then_some(date)
 }
 
-/// The first millisecond of a day.
+/// Returns the start of the day in Unix milliseconds.
 pub(crate) fn start_of(date: Date) -> u64 {
     millis(date.at(0, 0, 0, 0)).unwrap_or(0)
 }
 
-/// The first millisecond after a day.
+/// Returns the exclusive end of the day in Unix milliseconds.
 pub(crate) fn end_of(date: Date) -> u64 {
     date.tomorrow().map_or(u64::MAX, start_of)
 }
 
-/// The value of a `datetime-local` field, in milliseconds since 1970.
+/// Parses a `datetime-local` field into milliseconds since 1970.
 pub(crate) fn date_and_time(text: &str) -> Option<u64> {
     text.contains(':').then(|| millis(text.parse().ok()?))?
 }
@@ -38,7 +39,7 @@ fn millis(local: DateTime) -> Option<u64> {
     u64::try_from(zone().to_timestamp(local).ok()?.as_millisecond()).ok()
 }
 
-/// A time for tables, such as `2026-01-05 06:03`.
+/// Formats a timestamp for tables, such as `2026-01-05 06:03`.
 pub(crate) fn short_date(at: u64) -> String {
     let at = i64::try_from(at)
         .ok()
@@ -47,7 +48,8 @@ pub(crate) fn short_date(at: u64) -> String {
     local.strftime("%Y-%m-%d %H:%M").to_string()
 }
 
-/// A number with a decimal point and at most `places` decimals, in units of the last place. A comma is refused: `1,200` has two readings.
+/// Parses a number with at most `places` decimals into an integer scaled by `10^places`. Rejects commas, because
+/// `1,200` is ambiguous.
 pub(crate) fn decimal(text: &str, places: u32) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = format!("{whole}{fraction}");
@@ -55,13 +57,13 @@ pub(crate) fn decimal(text: &str, places: u32) -> Option<u64> {
     is_digits(&digits).then(|| digits.parse::<u64>().ok()?.checked_mul(10_u64.pow(missing)))?
 }
 
-/// The inverse of [`decimal`], for the value of a field.
+/// Formats a scaled integer for a form field. The inverse of [`decimal`].
 pub(crate) fn decimal_field(value: u64, places: u32) -> String {
     let (whole, fraction) = split(value, places);
     format!("{whole}{}{fraction}", if fraction.is_empty() { "" } else { "." })
 }
 
-/// The same number with the separators of the reader's language.
+/// Formats a scaled integer with the separators of the user's language.
 pub(crate) fn decimal_text(value: u64, places: u32) -> String {
     let (whole, fraction) = split(value, places);
     let point = match language() {
@@ -72,7 +74,7 @@ pub(crate) fn decimal_text(value: u64, places: u32) -> String {
     format!("{}{point}{fraction}", number(whole))
 }
 
-/// Millionths as a percentage.
+/// Formats parts per million as a percentage.
 pub(crate) fn percent(ppm: u32) -> String {
     format!("{} %", decimal_text(ppm.into(), 4))
 }

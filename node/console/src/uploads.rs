@@ -1,6 +1,6 @@
 //! The Uploads page: lists and manifests, gate-outs, scans and watch lists.
 //!
-//! A preview keeps nothing on the node. Its form carries what is to be confirmed, so any node can take the confirmation.
+//! Previews are stateless. The confirmation form carries the previewed data, so any node can handle it.
 
 mod document;
 mod gate_outs;
@@ -22,7 +22,7 @@ use crate::controls::{Draft, forbidden};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
 
-/// The methods of the upload service all need the same role.
+/// Used for every permission check, because all upload service methods need the same role.
 const UPLOAD: &str = "UploadService/PreviewDocument";
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -82,7 +82,7 @@ fn client(api: &ApiClient) -> UploadServiceClient<ApiClient> {
     UploadServiceClient::new(api.clone()).max_decoding_message_size(32 << 20)
 }
 
-/// The page of a preview, result or error, with the way back.
+/// Renders a preview, result or error page with a back link.
 fn step_page(frame: &Frame, title: &str, content: &Markup) -> Response {
     let (view, back) = match frame.may(UPLOAD) {
         true => (View::Uploads, "/uploads"),

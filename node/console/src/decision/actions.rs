@@ -1,4 +1,4 @@
-//! What an officer can do with a case, and the reasons that fit each action.
+//! The actions that an officer can take on a case, and the standard reasons for each.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
@@ -14,16 +14,17 @@ use crate::words::{capital, ruling};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
     Release,
-    /// Offered in place of a release while only an emergency can override what is open.
+    /// Offered instead of `Release` if the open release conditions can only be overridden in an emergency.
     EmergencyRelease,
-    /// The ruling alone, where an examination cannot be recorded: in older clusters, and in exercises.
+    /// A hold ruling without a referral. Used where examinations cannot be recorded: in older clusters and in
+    /// exercises.
     Hold,
     Seize,
     /// A customs hold, which takes two officers to lift.
     PlaceHold,
-    /// The referral of a case that takes no ruling to hold.
+    /// Refers the case for examination, where no hold ruling is needed first.
     Refer,
-    /// That ruling, and then the referral.
+    /// Records a hold ruling, then refers the case for examination.
     HoldAndRefer,
     Scan,
     LiftHold,
@@ -41,7 +42,7 @@ impl Action {
     #[rustfmt::skip]
     const ALL: [Self; 12] = [Release, EmergencyRelease, Hold, Seize, PlaceHold, Refer, HoldAndRefer, Scan, LiftHold, Waive, ReverseSeizure, AuthorizeRemoval];
 
-    /// Its value in the form. A ruling has its number, and an approval its name in `PendingApproval.action`.
+    /// Returns the form value. Rulings use their enum number, and approvals use their name in `PendingApproval.action`.
     pub(super) fn value(self) -> &'static str {
         match self {
             Release => "1",
@@ -63,7 +64,7 @@ impl Action {
         Self::ALL.into_iter().find(|one| one.value() == value)
     }
 
-    /// The ruling that it records, if any.
+    /// Returns the ruling that this action records, if any.
     pub(super) fn ruling(self) -> Option<pb::Ruling> {
         match self {
             Release | EmergencyRelease => Some(pb::Ruling::Release),
@@ -73,7 +74,7 @@ impl Action {
         }
     }
 
-    /// Whether it always takes two officers.
+    /// Returns whether this action always needs two officers.
     pub(super) fn needs_approval(self) -> bool {
         matches!(self, LiftHold | Waive | ReverseSeizure)
     }
@@ -94,7 +95,7 @@ impl Action {
         }
     }
 
-    /// What signing it does, and how that can be undone.
+    /// Describes the effect of signing this action, and how to undo it.
     pub(super) fn consequence(self) -> String {
         match self {
             Release => say!("effect-release"),
@@ -110,7 +111,8 @@ impl Action {
         }
     }
 
-    /// The same for a ruling that takes more than one officer. `first` and `second` are the actions in which the reader is that officer.
+    /// Like `consequence`, but accounts for four-eyes approval. `first` and `second` list the actions for which the
+    /// user is the first or second officer.
     pub(super) fn consequence_among(self, first: &[Self], second: &[Self]) -> String {
         if first.contains(&self) {
             say!("effect-first", effect = self.consequence())
@@ -133,14 +135,14 @@ impl Action {
 
 /// A standard reason.
 pub(super) struct Reason {
-    /// As it is logged: the English text of the form.
+    /// The text that is logged, which equals the English label.
     pub(super) code: &'static str,
     pub(super) shown: String,
     pub(super) fits: &'static [Action],
     pub(super) claim: Claim,
 }
 
-/// What a standard reason says about the contents of a container.
+/// The claim that a standard reason makes about a container's contents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Claim {
     Harmless,
@@ -148,15 +150,15 @@ pub(super) enum Claim {
     Neutral,
 }
 
-/// The reason that only a recorded examination without a find supports.
+/// Offered only after a recorded examination without a find.
 const NOTHING_FOUND: &str = "Examination found nothing";
 
-/// The reason that only an open watch-list hit supports.
+/// Offered only while a watch-list hit is open.
 const TRUE_MATCH: &str = "Watch-list match confirmed";
 /// The reason that needs a remark.
 pub(super) const OTHER: &str = "Other, see remarks";
 
-/// The standard reason with this text, which may be worded as 0.4.0 logged it.
+/// Looks up a standard reason by its text. Also accepts the wordings that 0.4.0 logged.
 pub(super) fn standard(text: &str) -> Option<Reason> {
     let text = match text.to_ascii_lowercase().as_str() {
         "explained by papers or seal" => "Explained by documents or seal",
@@ -218,7 +220,7 @@ pub(super) fn is_seized(case: &pb::Inspection) -> bool {
     matches!(case.stage(), pb::Stage::Seized | pb::Stage::Departed) && last == Some(pb::Ruling::Seize)
 }
 
-/// The actions to offer the reader. The ledger has the last word; this only leaves out what it would refuse.
+/// Returns the actions to offer the user. This only hides actions that would be refused; the ledger enforces the rules.
 pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionResponse) -> Vec<Action> {
     use pb::Stage::{Assigned, Held, InPass, Observed, Profiled, Queued, Released, Seized, UnderReview};
     let stage = case.stage();
@@ -294,7 +296,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
     actions.map(|(action, _)| action).collect()
 }
 
-/// The standard reasons that fit one of these actions on this case.
+/// Returns the standard reasons that apply to this case and to any of `actions`.
 pub(super) fn reasons_for(case: &pb::Inspection, actions: &[Action]) -> Vec<Reason> {
     let mut reasons = reasons();
     reasons.retain(|one| one.code != TRUE_MATCH || gate::has(case, "watchlist_hit"));

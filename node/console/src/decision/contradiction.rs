@@ -1,14 +1,14 @@
-//! Standard reasons that contradict a ruling or a recorded find. The command line refuses the same ones.
+//! Detects standard reasons that contradict a ruling or a recorded find. The CLI uses the same check.
 
 use portcullis_proto::v1 as pb;
 
 use super::actions::{Claim, standard};
 use crate::language::say;
 
-/// Why `reason` cannot be logged with `ruling`, and what to do instead; `None` if it can.
+/// Returns an error message with a remedy if `reason` cannot be logged with `ruling`, or `None` if it can.
 ///
-/// Only a standard reason is judged: the whole text, or its part before a colon, in any letter case. `found` says whether the
-/// container has a recorded find.
+/// Only standard reasons are checked. The text up to the first colon, if any, is matched case-insensitively. `found` is
+/// true if the container has a recorded find.
 pub fn reason_contradiction(ruling: pb::Ruling, reason: &str, found: bool) -> Option<String> {
     let given = reason.split(':').next().unwrap_or_default();
     let given = given.trim().trim_end_matches('.');

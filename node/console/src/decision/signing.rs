@@ -1,4 +1,4 @@
-//! The submitted decision form: validation, the confirmation page, and the calls that carry it out.
+//! Handles a submitted decision form: validation, the confirmation page and the API calls.
 
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -16,7 +16,7 @@ use crate::handover::set_reservation;
 use crate::inspection::load;
 use crate::language::say;
 
-/// The API's limit for a reason, bytes.
+/// The API's length limit for a reason.
 const REASON_MAX: usize = 512;
 
 struct Decision {
@@ -27,7 +27,7 @@ struct Decision {
 }
 
 impl Decision {
-    /// The error is a sentence for the officer.
+    /// Parses and validates the form. The error is a user-facing message.
     fn of(sent: &Fields) -> Result<Self, String> {
         let action = Action::of(sent.get("ruling")).ok_or_else(|| say!("choose-a-decision"))?;
         let (code, words) = (sent.get("code"), sent.get("reason"));
@@ -54,7 +54,7 @@ impl Decision {
     }
 }
 
-/// Shows what is about to be signed, and carries it out once that is confirmed.
+/// Shows the confirmation page, or executes the decision if it is already confirmed.
 pub(crate) async fn decide(api: &ApiClient, frame: &Frame, inspection: u64, sent: &Fields) -> Result<Response, Status> {
     let back = format!("/case/{inspection}");
     let decision = Decision::of(sent).map_err(Status::invalid_argument)?;
@@ -63,7 +63,7 @@ pub(crate) async fn decide(api: &ApiClient, frame: &Frame, inspection: u64, sent
         let summary = summary(&back, &decision, overridden.as_deref(), sent);
         return Ok(frame.page(View::Queue, &say!("sign"), "", &summary));
     }
-    // Each call needs a request id of its own, and the same one if the form is sent again.
+    // Each call needs its own request id, which must stay the same if the form is resubmitted.
     let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
     let ruled = rule(api, context(""), inspection, &decision).await?;
     let mut applied = ruled.applied;
@@ -74,20 +74,21 @@ pub(crate) async fn decide(api: &ApiClient, frame: &Frame, inspection: u64, sent
     let signed = match outcome {
         Ok(true) => "awaits",
         Ok(false) => "done",
-        // The ruling stands, and the case offers the referral again.
+        // The ruling was recorded, and the case page offers the referral again.
         Err(_) if decision.action == Action::HoldAndRefer => "held",
         Err(status) => return Err(status),
     };
     if decision.action.ruling().is_none()
         && (signed == "awaits" || matches!(decision.action, Action::Refer | Action::Scan))
     {
-        // The case is now somebody else's work. If this fails, the reservation expires.
+        // Release the reservation, because another officer continues the case. On failure it expires anyway.
         let _ = set_reservation(api, context("-back"), inspection, 0).await;
     }
     Ok(Redirect::to(&format!("{back}?signed={}", warned(signed, applied))).into_response())
 }
 
-/// Refuses a reason that contradicts the ruling or the case. Returns what the decision overrides in an emergency.
+/// Rejects a reason that contradicts the ruling or the case. For an emergency release, returns a description of the
+/// overridden conditions.
 async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
     let Some(ruling) = decision.action.ruling() else {
         return Ok(None);
@@ -124,8 +125,8 @@ async fn rule(
     Ok(api.inspections().adjudicate(request).await?.into_inner())
 }
 
-/// Makes the action's change to the controls of a case, if it has one. True if that awaits another officer. A referral
-/// replaces `applied`.
+/// Applies the action's change to the case's controls, if any. Returns true if the change awaits another officer. A
+/// referral or a new hold overwrites `applied`.
 async fn control(
     api: &ApiClient,
     context: Option<pb::RequestContext>,

@@ -14,11 +14,11 @@ use crate::typed;
 
 const RECORD: &str = "ExaminationService/RecordAir";
 const UNITS: [&str; 5] = ["ppm", "ppb", "%", "mg/m³", PERCENT_LEL];
-/// Rows for gases that the officer names.
+/// Number of blank rows for additional gases.
 const FREE_ROWS: usize = 2;
 const ROWS_MAX: usize = 128;
 
-/// The folded form, with a row for each required or measured gas.
+/// Renders the collapsed form, with a row for each required or measured gas.
 pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
     let closed = matches!(
         case.stage(),
@@ -90,7 +90,8 @@ fn form(frame: &Frame, inspection: u64, draft: &Draft) -> Markup {
     }
 }
 
-/// A number with a decimal point or comma. `1,200` and `1.200` could mean thousands, and are refused.
+/// Parses a number with a decimal point or comma. Rejects `1,200` and `1.200`, where the separator could mark
+/// thousands.
 fn number(text: &str) -> Option<f64> {
     let text = text.trim().replace(',', ".");
     let grouped = text

@@ -1,4 +1,4 @@
-//! What an examiner needs to know before opening the doors: hazards, where to look, and what should be inside.
+//! The briefing shown to an examiner before opening a container: hazards, where to search, and the declared contents.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::language::say;
 use crate::words::{number, person};
 use crate::{air, history, notes, targeting, verdict, viewer};
 
-/// The declared UN numbers, each once.
+/// Returns the distinct declared UN numbers, comma-separated.
 pub(super) fn dangerous_goods(case: &pb::Inspection) -> Option<String> {
     let goods = case.manifest.iter().flat_map(|manifest| &manifest.goods);
     let numbers: BTreeSet<u32> = goods.filter_map(|item| item.dangerous_goods).collect();
@@ -19,7 +19,7 @@ pub(super) fn dangerous_goods(case: &pb::Inspection) -> Option<String> {
     (!numbers.is_empty()).then(|| numbers.join(", "))
 }
 
-/// Whether the main fact is its mass, its value or the kind of its goods.
+/// Returns whether the decisive evidence concerns the load's mass, value or type of goods.
 fn is_about_whole_load(case: &pb::Inspection) -> bool {
     let decisive = case.headline.as_ref().and_then(|one| one.decisive.as_ref());
     decisive.is_some_and(|one| {
@@ -31,7 +31,7 @@ fn is_about_whole_load(case: &pb::Inspection) -> bool {
     })
 }
 
-/// The whole load, the analysts' marks, or the position of the most suspicious place in the images.
+/// Describes where to search first: the whole load, the analysts' marks, or the most suspicious anomaly in the images.
 pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
     let mut readings = case.image_reviews.iter().flat_map(|review| &review.readings);
     let is_marked = readings.any(|reading| !reading.marks.is_empty());
@@ -42,7 +42,7 @@ pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
     }
 }
 
-/// `records` are the results so far, which follow the status and the hazards.
+/// Renders the briefing. `records` holds the earlier results, which appear after the status and the hazards.
 pub(super) async fn all(
     api: &ApiClient,
     frame: &Frame,

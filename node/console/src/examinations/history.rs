@@ -8,14 +8,14 @@ use crate::language::say;
 use crate::typed::decimal_text;
 use crate::words::{dated, family_named, first_finds, person};
 
-/// All records, newest first.
+/// Renders all records, newest first.
 pub(super) fn all(examination: &pb::GetExaminationResponse) -> Markup {
     let records = &examination.records;
     let is_replaced = |at: usize| records.get(at + 1).is_some_and(|next| next.correction.is_some());
     html! { @for (at, record) in records.iter().enumerate().rev() { (one(record, is_replaced(at))) } }
 }
 
-/// The first finds of the last record, in a line.
+/// Summarizes the first finds of the latest record in one line.
 pub(super) fn finds(examination: &pb::GetExaminationResponse) -> String {
     let result = examination.records.last().and_then(|record| record.result.as_ref());
     let finds = result.map_or(&[][..], |result| &result.finds);

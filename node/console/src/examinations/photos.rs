@@ -17,10 +17,9 @@ use crate::language::say;
 use crate::multipart::{self, Part, Unreadable};
 use crate::words::hex;
 
-/// The API's limits for one photo, in bytes, and for the photos of an inspection.
+/// The API's limits on photo size and on photos per inspection.
 const PHOTO_MAX: usize = 16 << 20;
 const PHOTOS_MAX: usize = 64;
-/// The largest upload request, in bytes.
 const UPLOAD_MAX: usize = 32 << 20;
 
 pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
@@ -36,7 +35,7 @@ pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
     }
 }
 
-/// The photos, and the form for more if `open` is set.
+/// Renders the gallery, and the upload form if `accepts_uploads` is set.
 pub(super) fn section(frame: &Frame, examination: &pb::GetExaminationResponse, open: bool) -> Markup {
     let may_add = open && frame.may("ExaminationService/AddPhoto");
     html! {
@@ -136,7 +135,7 @@ async fn receive(headers: &HeaderMap, body: Body) -> Result<Bytes, (StatusCode, 
         })
 }
 
-/// The form, with every file checked.
+/// An upload form whose files have all been validated.
 struct Upload {
     request: String,
     officer: String,
@@ -167,7 +166,8 @@ impl Upload {
     }
 }
 
-/// The node checks the same. Checking here first refuses an upload as a whole, and names the file.
+/// Validates a photo's size and format. The node does so too, but checking first rejects the whole upload and lets the
+/// error name the file.
 fn checked(file: &Part) -> Result<Bytes, Problem> {
     let name = file.file_name.as_deref().unwrap_or_default();
     match &file.content[..] {
@@ -179,7 +179,7 @@ fn checked(file: &Part) -> Result<Bytes, Problem> {
     }
 }
 
-/// An error comes with the number of photos that were stored before it.
+/// Stores the photos in order. The error includes the number of photos already stored.
 async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, Problem)> {
     let mut client = ExaminationServiceClient::new(api.clone());
     if upload.photos.len() > 1 {

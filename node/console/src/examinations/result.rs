@@ -11,7 +11,7 @@ use crate::language::say;
 use crate::typed::{date_and_time, decimal, decimal_field};
 use crate::words::family;
 
-/// The API's limits: finds in a record, bytes of a text in the log, and characters of notes that always fit into 64 KiB.
+/// The API's limits on finds per record, logged text and notes. `MAX_NOTES_CHARS` characters always fit into 64 KiB.
 const FINDS_MAX: usize = 20;
 const TEXT_MAX: usize = 512;
 const NOTES_MAX: usize = 16_000;
@@ -33,10 +33,10 @@ const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
     ("people", pb::ThreatFamily::People),
 ];
 
-/// The keyword of a family that the port's policy defines starts with this.
+/// Prefixes the form value of a threat family defined by the port's policy.
 const CUSTOM: &str = "custom:";
 
-/// The fields of a find. Their names end in its number, as in `goods-1`.
+/// The form fields of a find. Each name is suffixed with the find's number, as in `goods-1`.
 const FIND_FIELDS: [&str; 7] = ["family", "goods", "quantity", "unit", "value", "currency", "place"];
 
 pub(super) fn method(method: pb::ExaminationMethod) -> String {
@@ -59,7 +59,7 @@ fn named<T: Copy>(table: &[(&str, T)], keyword: &str) -> Option<T> {
     table.iter().find(|(one, _)| *one == keyword).map(|(_, value)| *value)
 }
 
-/// A correction starts from the record that it replaces.
+/// Returns a correction draft, prefilled from the record that it replaces.
 pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
     let found = if result.nothing_found { "no" } else { "yes" };
     let fields = [
@@ -97,7 +97,7 @@ pub(super) fn prefilled(result: &pb::ExaminationResult) -> Draft {
     Draft::new(fields)
 }
 
-/// How many finds the form has room for.
+/// Returns the number of find rows to show.
 fn rows(draft: &Draft) -> usize {
     let rows = draft.get("finds").parse().unwrap_or(1_usize).clamp(1, FINDS_MAX);
     (rows + usize::from(wants_another_find(draft))).min(FINDS_MAX)
@@ -107,7 +107,7 @@ pub(super) fn wants_another_find(draft: &Draft) -> bool {
     !draft.get("another").is_empty()
 }
 
-/// `custom` are the families that the active policy adds to the built-in ones.
+/// Renders the form. `custom` lists the active policy's custom threat families.
 pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[String], corrects: bool) -> Markup {
     let (action, rows) = (format!("/examinations/{inspection}"), rows(draft));
     let submit = if corrects {
@@ -162,7 +162,7 @@ pub(super) fn form(frame: &Frame, inspection: u64, draft: &Draft, custom: &[Stri
 
 fn find(draft: &Draft, number: usize, custom: &[String]) -> Markup {
     let name = |field: &str| format!("{field}-{number}");
-    // A corrected find keeps a family that the policy no longer has.
+    // When correcting a find, still offer its family even if the policy has dropped it.
     let own = draft.get(&name("family")).strip_prefix(CUSTOM);
     let custom: BTreeSet<&str> = custom.iter().map(String::as_str).chain(own).collect();
     let keywords: Vec<_> = custom.iter().map(|one| format!("{CUSTOM}{one}")).collect();
@@ -190,12 +190,12 @@ fn find(draft: &Draft, number: usize, custom: &[String]) -> Markup {
     }
 }
 
-/// The result, and the reason if it is a correction.
+/// Parses the form into a result and, for a correction, its reason.
 pub(super) fn read(draft: &Draft) -> Result<(pb::ExaminationResult, Option<String>), Problem> {
     let method = named(&METHODS, draft.get("method")).ok_or_else(|| Problem::Input(say!("exams-no-method")))?;
     let mut finds = Vec::new();
     let corrects = !draft.get("corrects").is_empty();
-    // A correction to "nothing found" withdraws the finds that its form was filled with.
+    // A correction to "nothing found" discards the prefilled finds.
     if !corrects || draft.get("found") != "no" {
         for number in 1..=FINDS_MAX {
             finds.extend(read_find(draft, number)?);
@@ -222,7 +222,7 @@ pub(super) fn read(draft: &Draft) -> Result<(pb::ExaminationResult, Option<Strin
     Ok((result, correction))
 }
 
-/// None if all its fields are empty.
+/// Parses one find. Returns `None` if all its fields are empty.
 fn read_find(draft: &Draft, number: usize) -> Result<Option<pb::ExaminationFind>, Problem> {
     let name = |field: &str| format!("{field}-{number}");
     let texts = FIND_FIELDS.map(|field| draft.get(&name(field)));

@@ -1,4 +1,4 @@
-//! The containers that wait for an examination.
+//! The list of containers awaiting examination.
 
 use axum::extract::Query;
 use axum::response::Response;

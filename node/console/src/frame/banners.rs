@@ -1,4 +1,4 @@
-//! The notices below the top bar: the cluster's health, open alarms, and the loss of the page's own node.
+//! The banners below the top bar: cluster health, open alarms and connection loss.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -7,7 +7,8 @@ use super::{Frame, RECOVERY, STATUS, sentence};
 use crate::language::{of_code, say};
 use crate::words::{chart_name, person, span};
 
-/// What stops the port, and the most urgent alarm that needs a response. More alarms would push a case off the first screen.
+/// Renders the cluster's status banners and the most urgent unacknowledged alarm. Showing more alarms would push a case
+/// off the first screen.
 pub(super) fn trouble(frame: &Frame) -> Markup {
     let status = &frame.status;
     let silent = status.nodes.iter().filter(|node| !node.up).count();
@@ -60,7 +61,7 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
     }
 }
 
-/// What the write that led to this page went without.
+/// Renders a warning if the preceding write did not store a note or text.
 pub(super) fn omission(frame: &Frame) -> Markup {
     let text = match pb::WriteWarning::from_str_name(frame.parameter("warning")) {
         Some(pb::WriteWarning::NoteNotStored) => say!("note-not-stored"),
@@ -70,7 +71,8 @@ pub(super) fn omission(frame: &Frame) -> Markup {
     html! { div.banner role="alert" { b { (text) } } }
 }
 
-/// Notices that `live.js` reveals. They come with the page, because by then its node cannot send them.
+/// Renders the hidden offline and logged-out banners, which `live.js` reveals. They are sent with the page because they
+/// cannot be fetched once they are needed.
 pub(super) fn lost(frame: &Frame) -> Markup {
     html! {
         div.lost role="alert" {
@@ -102,7 +104,7 @@ fn other_nodes(frame: &Frame) -> Markup {
     }
 }
 
-/// An alarm's kind, and what it is about.
+/// Splits an alarm's name into its kind and subject.
 pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
     alarm.name.split_once(':').unwrap_or((&alarm.name, ""))
 }
@@ -115,7 +117,7 @@ fn rank(alarm: &pb::Alarm) -> u8 {
     }
 }
 
-/// Most urgent first; those whose cause has cleared come last.
+/// Sorts alarms by urgency, with cleared alarms last.
 pub(super) fn sort(alarms: &mut [pb::Alarm]) {
     alarms.sort_by_key(|one| {
         (
@@ -127,7 +129,7 @@ pub(super) fn sort(alarms: &mut [pb::Alarm]) {
     });
 }
 
-/// An alarm's priority as shape, number and colour; a tick once its cause has cleared.
+/// Renders an alarm's priority as a shape, number and colour, or a tick once it has cleared.
 pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
     html! {
         @if alarm.returned_at_ms.is_some() { span.pri.over aria-hidden="true" { "✓" } }
@@ -135,14 +137,14 @@ pub(crate) fn priority(alarm: &pb::Alarm) -> Markup {
     }
 }
 
-/// What happened: a text for the alarm's kind if the language has one, else the alarm's own.
+/// Describes an alarm, using a translation if there is one and the alarm's own detail otherwise.
 pub(crate) fn happened(alarm: &pb::Alarm) -> String {
     let (kind, about) = subject(alarm);
     let about = match kind {
         "drift" => &chart_name(about),
         _ => about,
     };
-    // The list of alarms also shows the earlier causes.
+    // Show only the latest cause. The alarms page also lists earlier causes.
     let latest = alarm.detail.split(". Earlier: ").next().unwrap_or_default();
     let translated = crate::catalogue::detail(latest).map(|text| sentence(&text));
     let cause = translated
@@ -155,7 +157,7 @@ pub(crate) fn happened(alarm: &pb::Alarm) -> String {
     }
 }
 
-/// What to do about it.
+/// Returns the recommended response to an alarm.
 pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
     match subject(alarm).0 {
         _ if alarm.returned_at_ms.is_some() => say!("remedy-recovered"),

@@ -1,4 +1,4 @@
-//! The name that an officer works under on a node without authentication. The browser keeps it in a cookie, so that a case is
+//! An officer's self-declared name on a node without authentication. It is stored in a cookie, so that a case is
 //! reserved and signed under the same name.
 
 use std::sync::OnceLock;
@@ -22,24 +22,24 @@ tokio::task_local! {
     static TYPED: OnceLock<String>;
 }
 
-/// Whether the API accepts this as a principal.
+/// Returns whether the API accepts `text` as a principal.
 pub(crate) fn is_name(text: &str) -> bool {
     (1..=NAME_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
-/// A typed name as the API accepts it: `José Müller` is `Jose.Muller`.
+/// Converts an entered name to a principal: `José Müller` becomes `Jose.Muller`.
 pub(crate) fn principal(typed: &str) -> String {
     Vec::from_iter(any_ascii::any_ascii(typed).split_whitespace()).join(".")
 }
 
-/// The name in the browser's cookie; empty if there is none.
+/// Returns the name in the cookie, or an empty string if it is missing or invalid.
 pub(super) fn remembered(headers: &HeaderMap) -> String {
     let decoded = cookie(headers, COOKIE).and_then(|value| URL_SAFE_NO_PAD.decode(value).ok());
     let name = decoded.and_then(|bytes| String::from_utf8(bytes).ok());
     name.filter(|name| is_name(name)).unwrap_or_default()
 }
 
-/// Has the response to the current request store this name in the browser.
+/// Sets the name cookie on the response to the current request.
 pub(crate) fn remember(name: &str) {
     if is_name(name) {
         let _ = TYPED.try_with(|typed| typed.set(name.to_owned()));

@@ -1,14 +1,15 @@
-//! The views in the top bar, ordered by what the reader's roles work with.
+//! The navigation bar, with views ordered by relevance to the user's roles.
 
 use maud::{Markup, html};
 
 use crate::language::say;
 
-/// Views in the bar itself, on a desktop and on a phone. The rest are in its menu.
+/// The maximum number of views shown directly in the bar, on a desktop and on a phone. The rest go into the overflow
+/// menu.
 const IN_BAR: usize = 7;
 const IN_NARROW_BAR: usize = 3;
 
-/// The views that the bar leads to.
+/// A top-level section of the console.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum View {
     Today,
@@ -29,11 +30,12 @@ pub(crate) enum View {
     Cluster,
     Log,
     Search,
-    /// Reached from elsewhere.
+    /// A page without a navigation entry.
     Other,
 }
 
-/// A view, its address, the method that reading it needs, and the method that makes it part of a role's daily work.
+/// `(view, path, read method, work method)`. The view is offered to users who may call the read method, and sorts first
+/// for those who may call the work method.
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
@@ -57,7 +59,7 @@ const VIEWS: [Entry; 17] = [
     (View::Log, "/log", "LogService/GetEntry", "AccessService/ListLooks"),
 ];
 
-/// The views that a reader may open, daily work first.
+/// Returns the views that the user may open, with those for their daily work first.
 fn offered(methods: &[String]) -> Vec<Entry> {
     let may = |method: &str| methods.iter().any(|one| one == method);
     let mut views: Vec<_> = VIEWS.into_iter().filter(|(_, _, reads, _)| may(reads)).collect();
@@ -65,7 +67,7 @@ fn offered(methods: &[String]) -> Vec<Entry> {
     views
 }
 
-/// The page that a reader starts on.
+/// Returns the path of the user's start page.
 pub(super) fn home(methods: &[String]) -> &'static str {
     offered(methods).first().map_or("/lanes", |(_, address, ..)| address)
 }
@@ -93,7 +95,7 @@ fn name(view: View) -> String {
     }
 }
 
-/// How many of the first names fit the bar of a window that is 1280 px wide.
+/// Returns how many of the leading names fit into the bar of a 1280 px window.
 fn fitting(names: impl Iterator<Item = String>) -> usize {
     const ROOM_PX: usize = 500;
     const PADDING_PX: usize = 18;
@@ -107,7 +109,7 @@ fn fitting(names: impl Iterator<Item = String>) -> usize {
         .clamp(IN_NARROW_BAR, IN_BAR)
 }
 
-/// `count` is what stands behind a view's name.
+/// Renders the bar. `badge` renders the count shown after a view's name.
 pub(super) fn bar(methods: &[String], current: View, count: impl Fn(View) -> Markup) -> Markup {
     let views = offered(methods);
     let in_bar = fitting(views.iter().map(|(view, ..)| name(*view)));

@@ -1,4 +1,4 @@
-//! The state of each scanner, and the backups.
+//! The equipment page: scanner status and backups.
 
 use axum::extract::{Form, Query};
 use axum::response::{IntoResponse as _, Redirect, Response};

@@ -1,4 +1,5 @@
-//! Changes the share of second readings, as a copy of the active policy that passes the usual checkpoints.
+//! The page that sets the share of images read by a second analyst. It submits an edited copy of the active policy, so
+//! the usual rollout requirements apply.
 
 use axum::extract::{Form, Query};
 use axum::response::Response;
@@ -37,7 +38,7 @@ pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
     }
 }
 
-/// The active policy and its digest in hex.
+/// Fetches the active policy and its digest in hex.
 async fn active(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
     let request = pb::GetPolicyRequest {
         consistency: FRESH,

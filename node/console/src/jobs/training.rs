@@ -1,4 +1,4 @@
-//! Training for a hold rate, with its progress and report.
+//! The page that trains a policy for a target hold rate, and shows the progress and report.
 
 use axum::extract::{Form, Path, Query};
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
@@ -18,7 +18,8 @@ use crate::words::hex;
 pub(super) const PAGE: &str = "/policies/training";
 pub(super) const LIVE: &str = "/live/training";
 const DEFAULT_HOLD_RATE: &str = "10";
-/// The worker wrote the report, so it gets an origin of its own, and no scripts, forms or network.
+/// The report's HTML comes from the worker, so it is sandboxed: a separate origin, and no scripts, forms or network
+/// access.
 const REPORT_SANDBOX: &str =
     "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
 
@@ -108,12 +109,12 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     Ok(frame.page(View::Policies, &title, LIVE, &content))
 }
 
-/// A share to a tenth of a percent.
+/// Formats a share as a percentage, rounded to one decimal.
 fn rounded_percent(ppm: u32) -> String {
     percent(ppm.saturating_add(500) / 1000 * 1000)
 }
 
-/// The measured hold rate of a trained policy, and the next steps.
+/// Renders a trained policy's measured hold rate, with links to its report and rollout.
 pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
     let Some(result) = &job.result else { return html! {} };
     let evaluation = result.evaluation.clone().unwrap_or_default();

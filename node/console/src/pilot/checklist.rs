@@ -16,14 +16,14 @@ use crate::words::{span, tenths};
 const HOUR_MS: u64 = 3_600_000;
 const SHIFT_MS: u64 = 8 * HOUR_MS;
 const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
-/// A nightly backup, with time for it to run.
+/// The nightly backup interval, plus time for the backup to run.
 const BACKUP_AGE_MAX_MS: u64 = 26 * HOUR_MS;
-/// The fewest containers for training, and for a rate.
+/// The minimum number of containers for training, and for estimating a rate.
 const SAMPLE_MIN: u64 = 20;
-/// The fewest shipments for training.
+/// The minimum number of shipments for training.
 const SHIPMENTS_MIN: u64 = 8;
 
-/// The optional parts are absent if the reader's roles do not cover them.
+/// The checklist's inputs. Optional fields are `None` if the user may not read them.
 #[derive(Default)]
 pub(super) struct Data {
     progress: pb::GetPilotProgressResponse,
@@ -37,7 +37,7 @@ pub(super) struct Data {
 enum State {
     Met,
     Open,
-    /// The data raises no objection, but only a person can confirm it.
+    /// The data does not contradict the criterion, but a person must confirm it.
     Manual,
 }
 
@@ -51,9 +51,9 @@ impl State {
     }
 }
 
-/// A criterion's state, and the figures behind it.
+/// A criterion's state, and a description of the supporting data.
 type Evaluation = (State, String);
-/// An id for the page, the criterion's text, and its evaluation.
+/// The criterion's HTML id suffix, text and evaluation.
 type Criterion = (&'static str, String, Evaluation);
 
 pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<Data, Status> {
@@ -210,7 +210,7 @@ fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
 }
 
 fn commission(frame: &Frame, data: &Data) -> Vec<Criterion> {
-    // A policy from the command line has no job, and an activated one is no longer a candidate.
+    // Check both sources: a policy trained with the CLI has no job, and an activated policy is no longer a candidate.
     let proposed = data
         .rollout
         .candidates

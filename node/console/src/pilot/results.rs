@@ -1,4 +1,5 @@
-//! Recording the results of the present process: on the case page, or from a list with a preview.
+//! Records the results of the port's existing process as a reference for the pilot, either on the case page or from an
+//! uploaded list with a preview.
 
 use axum::body::Body;
 use axum::extract::{Form, Path};
@@ -24,7 +25,7 @@ use crate::words::{dated, person};
 const RECORD: &str = "PilotService/RecordReferenceResults";
 /// The API's limit for a file, plus room for the multipart headers.
 const UPLOAD_BYTES_MAX: usize = (1 << 20) + 8192;
-/// With their values in forms.
+/// Each outcome with its form value.
 const OUTCOMES: [(Outcome, &str); 4] = [
     (Outcome::Released, "released"),
     (Outcome::Stopped, "stopped"),
@@ -45,7 +46,7 @@ fn outcome_text(outcome: Outcome) -> String {
     }
 }
 
-/// The latest result of a case, and the form that records or corrects it. Cases outside a pilot have neither.
+/// Renders a case's latest result and the form that records or corrects it. Empty for cases outside a pilot.
 pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
     let latest = timeline.iter().rev().find_map(|event| match &event.details {
         Some(Details::ReferenceResultRecorded(one)) => Some((event, one.outcome())),
@@ -138,7 +139,8 @@ async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<
     Ok(response.into_inner().rows)
 }
 
-/// The form carries the matched visits, so exactly what was shown is recorded, even if a container returns meanwhile.
+/// Renders the preview. The form carries the matched visits, so the recorded results equal the preview even if a
+/// container starts a new visit meanwhile.
 fn preview_table(frame: &Frame, mut rows: Vec<pb::ReferenceRow>) -> Markup {
     rows.sort_by_key(|row| row.result.is_some());
     let results = rows.iter().filter_map(|row| row.result);

@@ -1,4 +1,4 @@
-//! The filters of the queue: whose cases, which vessel, and which reason.
+//! Filters the queue by view (own, awaiting approval or overdue), vessel and reason.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -118,7 +118,7 @@ impl Filters {
     }
 }
 
-/// A choice of groups. The chosen one stays in it when its last case is decided.
+/// Renders a dropdown of groups. The selected group stays listed after its last case is decided.
 fn select(name: &str, any: &str, chosen: &str, groups: &[pb::CaseGroup], label: fn(&str) -> String) -> Markup {
     let emptied = !chosen.is_empty() && groups.iter().all(|one| one.name != chosen);
     let groups = groups.iter().map(|one| (one.name.as_str(), one.count));

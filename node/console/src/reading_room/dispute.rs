@@ -1,4 +1,4 @@
-//! A senior officer settles a disagreement, with both readings on the image.
+//! The page on which a senior officer settles a disagreement between analysts. The image shows the marks of both.
 
 use axum::extract::{Form, Path};
 use axum::response::Response;
@@ -83,7 +83,7 @@ pub(super) async fn settle(
     part(record(&api, &frame, inspection, review, &Draft::new(sent)).await)
 }
 
-/// "Suspicious" without a mark of its own adopts the analyst's marks.
+/// Records the arbitration. A "suspicious" verdict without marks adopts the analysts' marks.
 async fn record(api: &ApiClient, frame: &Frame, inspection: u64, review: u64, sent: &Draft) -> Result<Markup, Status> {
     let mut report = station::report(&sent.fields)?;
     if report.verdict() == pb::ImageVerdict::Suspicious && report.marks.is_empty() {

@@ -34,7 +34,7 @@ pub(super) async fn draw(api: ApiClient, frame: Frame) -> Response {
     }
 }
 
-/// The image and its declared goods.
+/// Loads the exercise's image and declared goods.
 async fn load(api: &ApiClient, exercise: &str, original: bool) -> Result<(Picture, String), Status> {
     let request = pb::GetPracticeImageRequest {
         exercise: exercise.to_owned(),
@@ -71,7 +71,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<Stri
     if !frame.may(PRACTISE) {
         return forbidden(&frame, View::Reading, &say!("practice"));
     }
-    // The original has the same size, and needs no projection.
+    // Only the size is needed here, so load the original and skip the projection.
     let (picture, goods) = match load(&api, &exercise, true).await {
         Ok(found) => found,
         Err(status) => return refused(&status, PRACTICE),
@@ -107,7 +107,7 @@ pub(super) async fn judge(
     part(feedback(&api, &exercise, &Fields(sent)).await)
 }
 
-/// The outcome and, if there was an object, its place and the scan without it.
+/// Renders the outcome. If an object was projected, also shows its position and the original scan.
 async fn feedback(api: &ApiClient, exercise: &str, sent: &Fields) -> Result<Markup, Status> {
     let marks = station::report(sent)?.marks.iter().filter_map(|one| one.mark).collect();
     let request = pb::JudgePracticeRequest {

@@ -1,4 +1,4 @@
-//! Reading mode. `assets/viewer/reading.js` fetches the current and the next image as parts of this page.
+//! The analyst's work page. `assets/viewer/reading.js` fetches the current and next image as HTML fragments.
 
 use std::hash::{DefaultHasher, Hasher as _};
 
@@ -18,7 +18,7 @@ use crate::viewer::tools::{Viewer, alert};
 use crate::words::span;
 use crate::{station, viewer};
 
-/// From this long before an image is taken back, the page says so.
+/// The page shows a warning this long before an image's allocation expires.
 const WARNING_MS: u64 = 120_000;
 
 async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
@@ -30,7 +30,8 @@ async fn load(api: &ApiClient, frame: &Frame) -> Result<pb::ImageWork, Status> {
     Ok(found.into_inner().work.unwrap_or_default())
 }
 
-/// Names a task as it is shown. It changes with the declared goods, so that no verdict rests on goods that were not seen.
+/// Returns a key for the displayed version of a task. It includes a hash of the declared goods, so that a verdict is
+/// rejected if they changed after the analyst saw them.
 fn key(task: &pb::ImageTask) -> String {
     let mut hasher = DefaultHasher::new();
     if let Some(manifest) = task.inspection.as_ref().and_then(|case| case.manifest.as_ref()) {
@@ -84,7 +85,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
     room_page(&frame, WORK, "", &bar, &content)
 }
 
-/// The analyst's state, and the first task whose key is not in the parameter `have`.
+/// Serves the analyst's state, and the first task whose key is not in the `have` parameter.
 pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
     let work = match load(&api, &frame).await {
         Ok(work) => work,

@@ -1,11 +1,11 @@
-//! The cells of a report as people read them, in the reader's language and number format.
+//! Formats report cells in the user's language and number format.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
 use crate::language::{Language, language, say};
 
-/// A cell in one line, with its interval and counts: `12.5 % (4.2 to 26.8 %; 5 of 40)`.
+/// Formats a cell as one line, with its interval and counts: `12.5 % (4.2 to 26.8 %; 5 of 40)`.
 pub fn report_cell_text(cell: &pb::ReportCell) -> String {
     match parts(cell) {
         (main, detail) if detail.is_empty() => main,
@@ -13,7 +13,7 @@ pub fn report_cell_text(cell: &pb::ReportCell) -> String {
     }
 }
 
-/// A cell's value, and what it rests on.
+/// Formats a cell as its value and a supporting detail, such as the interval and counts.
 pub(super) fn parts(cell: &pb::ReportCell) -> (String, String) {
     match &cell.content {
         None => ("-".to_owned(), String::new()),
@@ -47,7 +47,7 @@ fn basis(measure: &pb::ReportMeasure) -> String {
     interval.into_iter().chain(counts).collect::<Vec<_>>().join("; ")
 }
 
-/// A value with its unit.
+/// Formats a value with its unit.
 pub(super) fn quantity(value: f64, unit: pb::ReportUnit) -> String {
     match unit {
         pb::ReportUnit::Unspecified => rounded(value, if value.abs() < 10.0 { 2 } else { 1 }),
@@ -60,7 +60,7 @@ pub(super) fn quantity(value: f64, unit: pb::ReportUnit) -> String {
     }
 }
 
-/// The unit for a duration: its length in seconds, and its symbol.
+/// Selects the unit for a duration. Returns the unit's length in seconds and its symbol.
 pub(super) fn time_unit(seconds: f64) -> (f64, &'static str) {
     match seconds.abs() {
         ..120.0 => (1.0, "s"),
@@ -70,7 +70,7 @@ pub(super) fn time_unit(seconds: f64) -> (f64, &'static str) {
     }
 }
 
-/// With at most `places` decimals, or as many as two significant digits need: a small rate never reads as zero.
+/// Rounds to `places` decimals, or more if two significant digits need them, so that a small rate is not shown as zero.
 fn rounded(value: f64, places: usize) -> String {
     let places = match value.abs() {
         0.0 => return "0".to_owned(),
@@ -85,7 +85,7 @@ fn rounded(value: f64, places: usize) -> String {
     }
 }
 
-/// A decimal number with the separators of the reader's language.
+/// Applies the decimal and thousands separators of the user's language.
 fn grouped(number: &str) -> String {
     let (point, thousands) = match language() {
         Language::English => (".", ','),

@@ -8,11 +8,11 @@ use super::cells::{parts, quantity, time_unit};
 use super::translate::{fixed, row_title};
 use crate::language::say;
 
-/// The most columns in one chart; each has a style of its own.
+/// Each series needs its own style.
 const SERIES_MAX: usize = 4;
-/// The most groups in a bar chart. The table has them all.
+/// Further rows appear only in the table.
 const BARS_MAX: usize = 24;
-/// The height of one bar with its gap, and of a line chart, in pixels.
+/// Includes the gap between bars.
 const BAR: usize = 14;
 const PLOT: usize = 180;
 
@@ -60,7 +60,7 @@ impl Axis {
         })
     }
 
-    /// Where a value lies, from 0 to 100.
+    /// Returns a value's position on the axis, from 0 to 100.
     fn place(&self, value: f64) -> f64 {
         (100.0 * (value - self.low) / (self.high - self.low)).clamp(0.0, 100.0)
     }
@@ -75,7 +75,7 @@ impl Axis {
     }
 }
 
-/// The section's chart; nothing if it has none, or no values to draw.
+/// Renders the section's chart. Returns `None` if it has no chart or no values.
 pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     let chart = section.chart.as_ref()?;
     let rows = match chart.time_series {
@@ -118,7 +118,7 @@ pub(super) fn chart(section: &pb::ReportSection) -> Option<Markup> {
     })
 }
 
-/// What stands in place of a bar.
+/// Returns the text shown instead of a bar for a non-numeric cell.
 fn missing_bar(cell: &pb::ReportCell) -> String {
     match &cell.content {
         Some(Content::Text(text)) => fixed(text).plain,

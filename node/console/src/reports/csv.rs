@@ -1,4 +1,4 @@
-//! A report as CSV (RFC 4180): one line for each cell, so that all sections share a header.
+//! Exports a report as CSV (RFC 4180), with one line per cell so that all sections share a header.
 
 use portcullis_proto::v1 as pb;
 use serde_json::Value;
@@ -6,10 +6,10 @@ use serde_json::Value;
 use super::json;
 use crate::words::iso;
 
-/// With a byte order mark, without which Excel does not read UTF-8.
+/// Starts with a byte order mark, which Excel needs to detect UTF-8.
 const HEADER: &str = "\u{feff}section,row,label,column,status,value,unit,low,high,events,total,text,definition\r\n";
 
-/// A report as CSV. No text in it can become a formula in a spreadsheet.
+/// Formats a report as CSV. Text is escaped against spreadsheet formula injection.
 pub fn report_csv(report: &pb::Report) -> String {
     let mut csv = HEADER.to_owned();
     let note =
@@ -50,8 +50,8 @@ pub fn report_csv(report: &pb::Report) -> String {
     csv
 }
 
-/// A text field. An apostrophe precedes whatever could start a formula: at the start of the field, and after a semicolon, where
-/// spreadsheets of many locales split a line regardless of quotes.
+/// Escapes a CSV text field. Inserts an apostrophe before any character that could start a formula, both at the start
+/// and after a semicolon, where spreadsheets in many locales split a line regardless of quotes.
 pub fn text(value: &str) -> String {
     let (mut field, mut at_start) = (String::new(), true);
     for character in value.chars().map(|one| if one.is_control() { ' ' } else { one }) {

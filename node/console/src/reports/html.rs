@@ -1,4 +1,4 @@
-//! A report as markup: inside a console page, or as one file that needs no server and runs no script.
+//! Renders a report as HTML, inside a console page or as a self-contained file without scripts.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use portcullis_proto::v1 as pb;
@@ -12,17 +12,17 @@ use crate::language::{language, say};
 use crate::typed::short_date;
 use crate::words::zone_name;
 
-/// A file with more sections than this has links to them.
+/// A file with more sections than this gets a table of contents.
 const CONTENTS_FROM: usize = 4;
 
-/// Where a report is shown. The console folds sections and leaves out rows without a result; a file has everything.
+/// The output target. The console collapses sections and omits rows without a result, while a file shows everything.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Medium {
     Console,
     File,
 }
 
-/// A report as a self-contained HTML file.
+/// Renders a report as a self-contained HTML file.
 pub fn report_html(report: &pb::Report) -> String {
     let page = html! {
         (DOCTYPE)
@@ -80,7 +80,7 @@ fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
     let is_complete = medium == Medium::File || section.id.starts_with("analyst_");
     listed.rows.retain(|row| is_complete || !is_sparse(row));
     let sparse = section.rows.len() - listed.rows.len();
-    // A time series keeps its gaps.
+    // A time series is drawn from all rows, so that its gaps remain visible.
     let in_time = section.chart.as_ref().is_some_and(|one| one.time_series);
     let drawing = chart(if in_time { section } else { &listed });
     html! {
@@ -92,7 +92,7 @@ fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
     }
 }
 
-/// Whether every measure of a row has too few observations. A count is no measure.
+/// Returns whether every measure in a row has too few observations. Plain counts are ignored.
 fn is_sparse(row: &pb::ReportRow) -> bool {
     let contents = row.cells.iter().filter_map(|cell| cell.content.as_ref());
     let mut measures = contents.filter(|one| !matches!(one, Content::Count(_))).peekable();

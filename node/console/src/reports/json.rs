@@ -1,4 +1,4 @@
-//! A report as JSON for scripts: cells by the ids of their columns, values as plain numbers.
+//! Exports a report as JSON. Cells are keyed by column id, and values are plain numbers.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
@@ -6,7 +6,8 @@ use serde_json::{Map, Value, json};
 
 use crate::words::iso;
 
-/// A report as JSON. Every cell has a `status`: `ok` with a `value`, or `too_few`, `suppressed` or `not_applicable` with a null.
+/// Converts a report to JSON. Every cell has a `status`. Its `value` is set for `ok`, and null for `too_few`,
+/// `suppressed` and `not_applicable`.
 pub fn report_json(report: &pb::Report) -> Value {
     json!({
         "title": report.title,

@@ -1,4 +1,4 @@
-//! The periods Today, This week and This month, by the port's clock and time zone.
+//! The named report periods "Today", "This week" and "This month", based on the port's clock and time zone.
 
 use jiff::civil::Date;
 use jiff::{Span, Timestamp};
@@ -9,12 +9,12 @@ use super::COMPARISON;
 use crate::controls::{Draft, Problem, address};
 use crate::language::{say, zone};
 
-/// A transparency report needs whole months that are over, and a forecast weeks of history.
+/// Transparency reports need complete past months, and forecasts need weeks of history.
 fn is_offered(kind: pb::ReportKind) -> bool {
     !matches!(kind, pb::ReportKind::Transparency | pb::ReportKind::Forecast)
 }
 
-/// The first day of the period that the field `period` names, if it names one.
+/// Returns the first day of the period in the `period` field, or `None` if the field is empty.
 pub(super) fn first_day(kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<Option<Date>, Problem> {
     let day = draft.read("period", |name| start(name, now), || say!("report-period-unknown"))?;
     if day.is_some() && !is_offered(kind) {
@@ -40,7 +40,7 @@ fn start(name: &str, now: u64) -> Option<Date> {
     }
 }
 
-/// Links to the periods. They keep the lanes and the comparison.
+/// Renders links to the named periods, preserving the lane and comparison filters.
 pub(super) fn links(kind: pb::ReportKind, name: &str, draft: &Draft) -> Markup {
     let link = |period: &str| {
         let mut query = vec![("period", period)];

@@ -1,4 +1,4 @@
-//! The result that a report begins with: key figures or sentences, taken from its tables by their ids.
+//! The summary at the top of a report: key figures or sentences, looked up in its tables by id.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -9,7 +9,7 @@ use super::translate::{NOT_RECORDED, fixed};
 use crate::language::{number, say};
 use crate::words::span;
 
-/// A report does not name its kind, so a section that only one kind has tells which it is.
+/// Renders the summary. A report does not carry its kind, so the kind is inferred from a section id unique to it.
 pub(super) fn summary(report: &pb::Report) -> Markup {
     if report.sections.is_empty() {
         return html! { p.verdict-line { (say!("report-no-figures")) } };
@@ -53,7 +53,7 @@ fn kpi(report: &pb::Report) -> Markup {
     }
 }
 
-/// A bar for each part of the period, and the latest part beside the one before.
+/// Renders a sparkline with one bar per interval, and the last two values as text.
 fn trend(report: &pb::Report, id: &'static str) -> Option<Markup> {
     const HEIGHT: f64 = 24.0;
     const STEP: usize = 14;
@@ -93,7 +93,7 @@ fn fairness(report: &pb::Report, disparities: &pb::ReportSection) -> Markup {
     let lasting = column(disparities, "lasting").filter(|one| says(one, "yes")).count();
     html! {
         p.verdict-line {
-            // Only this note tells "none found" from "too few to compare".
+            // Only this note distinguishes "none found" from "too few to compare".
             @if let Some(result) = disparities.notes.first() { (fixed(result)) " " }
             @if disparities.rows.is_empty() { (say!("report-fairness-basis", containers = containers)) }
             @else { (say!("report-fairness-lasting", lasting = lasting, containers = containers)) }
@@ -161,7 +161,7 @@ fn compliance(report: &pb::Report) -> Markup {
     }
 }
 
-/// A key figure. Its label links to the section that it is from.
+/// Renders a key figure. Its label links to the source section.
 fn figure(label: &str, table: Option<&str>, value: &Markup) -> Markup {
     html! {
         div {
@@ -210,7 +210,7 @@ fn says(cell: &pb::ReportCell, text: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// The summary of a report of tables with one column, each given as section, column and rows.
+    /// Renders the summary of a report made of single-column tables, each given as (section id, column id, row ids).
     fn summary_of(tables: &[(&str, &str, &[&str])], content: &Content) -> String {
         let row = |id: &&str| pb::ReportRow {
             id: (*id).to_owned(),

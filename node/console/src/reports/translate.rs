@@ -10,10 +10,10 @@ use crate::catalogue::Catalogue;
 use crate::language::{Language, language};
 
 const GERMAN: &str = include_str!("../../texts/de/reports.po");
-/// What the compliance report has in place of an empty value.
+/// The compliance report's placeholder for an empty value.
 pub(super) const NOT_RECORDED: &str = "not recorded";
 
-/// Sections whose rows are labelled with names.
+/// Sections whose row labels are proper names, which are not translated.
 const NAMED_ROWS: [&str; 11] = [
     "disagreements",
     "analyst_volume",
@@ -27,9 +27,9 @@ const NAMED_ROWS: [&str; 11] = [
     "data_collect",
     "data_access",
 ];
-/// Starts of the kinds of changes whose subject is a name.
+/// Prefixes of the change kinds whose subject is a proper name.
 const NAMED_CHANGES: [&str; 5] = ["policy ", "rollout started", "rule ", "list ", "role "];
-/// Rows and columns whose cells are lists, separated by semicolons.
+/// Ids of the rows and columns whose cells are semicolon-separated lists.
 const LISTS: [&str; 15] = [
     "activated_by",
     "approvals",
@@ -50,10 +50,10 @@ const LISTS: [&str; 15] = [
 
 static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(GERMAN));
 
-/// A text for the reader.
+/// Report text that is ready for display.
 pub(super) struct Text {
     pub(super) plain: String,
-    /// It is English on a page in another language.
+    /// True if no translation was found, so the text is marked up as English.
     untranslated: bool,
 }
 
@@ -79,12 +79,12 @@ impl Render for Text {
     }
 }
 
-/// A text that the program wrote, such as a title, a definition or a note.
+/// Translates built-in text, such as a title, a definition or a note.
 pub(super) fn fixed(text: &str) -> Text {
     translated(text).map_or_else(|| Text::english(text), Text::verbatim)
 }
 
-/// A row's label. Names stay as they are.
+/// Translates a row's label, unless it is a proper name.
 pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Text {
     let is_total = matches!(row.id.as_str(), "all officers" | "all analysts");
     match NAMED_ROWS.contains(&section.id.trim_end_matches("_compared")) && !is_total {
@@ -93,9 +93,9 @@ pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Tex
     }
 }
 
-/// The text in a cell. Names, reasons and commands stay as they are.
+/// Translates a cell's text. Names, reasons and commands are left unchanged.
 pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> Text {
-    // The one fixed text that can stand in place of a name.
+    // These cells hold user data, so only their placeholder is translated.
     let default = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
         | ("record", "cluster" | "training_data" | "zones") => NOT_RECORDED,
@@ -120,7 +120,8 @@ fn is_named_change(cell: &pb::ReportCell) -> bool {
 }
 
 fn list(text: &str) -> Text {
-    // In a list of log entries, a part that names no entry is the rest of a typed reason.
+    // In a list of log entries, an item without an entry number continues a user-entered reason that contains a
+    // semicolon.
     let is_entry = |text: &str| text.contains(" (entry ");
     let of_entries = is_entry(text);
     let items = text.split("; ").map(|item| match of_entries && !is_entry(item) {
@@ -147,7 +148,7 @@ mod tests {
     use crate::catalogue::entries;
     use crate::language::{in_german, internal_term};
 
-    /// The string literals of the code under a path that writes reports, with `{}` for each format argument.
+    /// Returns the string literals in the report code under `path`, with each format argument replaced by `{}`.
     fn literals(path: &Path) -> Vec<String> {
         let name = path.file_stem().unwrap().to_str().unwrap();
         if ["today", "tests", "simulation", "evaluation", "alarm"].contains(&name) {
@@ -174,7 +175,7 @@ mod tests {
 
     #[test]
     fn the_catalogue_has_every_sentence_of_the_reports_and_no_stale_entry() {
-        // Starts of refusals, of a command, and of parts that the composed entries cover.
+        // Prefixes of error messages, of a command, and of fragments covered by entries composed at run time.
         const EXEMPT: &[&str] = &[
             " These are the latest",
             "With {}: ",

@@ -1,4 +1,5 @@
-//! Proposed policies, their progress through the port's checkpoints, and the forms that move them on.
+//! Candidate policies, their progress towards the activation requirements, and the forms to approve, run and activate
+//! them.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -12,7 +13,7 @@ use crate::language::say;
 use crate::typed::{decimal, decimal_field, percent};
 use crate::words::{hex, person, span};
 
-/// The share of second readings under a policy. An empty digest names the active one.
+/// Returns a policy's share of second readings. An empty digest selects the active policy.
 async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
     let request = pb::GetPolicyRequest {
         sha256: digest.to_vec().into(),
@@ -24,7 +25,8 @@ async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> 
         .map_or(0, |review| review.second_read_ppm))
 }
 
-/// One entry for each candidate. A candidate keeps the share that it was trained with, so it can undo a later change.
+/// Returns, for each candidate, a warning if its share of second readings differs from the active policy's. A candidate
+/// keeps the share from its training, so activating it can undo a later change.
 pub(super) async fn share_warnings(
     api: &ApiClient,
     frame: &Frame,
@@ -59,7 +61,7 @@ pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, warnings: &[Opt
     }
 }
 
-/// A step towards activation.
+/// A requirement for activating a policy.
 #[derive(Debug)]
 struct Checkpoint {
     text: String,
@@ -176,7 +178,7 @@ fn panel(
     }
 }
 
-/// The band starts as the interval of the evaluation.
+/// Prefills the canary's hold rate band with the interval from the candidate's evaluation.
 fn suggested(candidate: &pb::PolicyCandidate) -> Draft {
     let band = candidate.evaluation.as_ref().and_then(|evaluation| evaluation.interval);
     let fields = band

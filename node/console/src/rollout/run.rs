@@ -12,7 +12,7 @@ use crate::words::{hex, number, person, tenths, tier, time};
 
 const TIERS: [pb::Tier; 3] = [pb::Tier::Release, pb::Tier::Review, pb::Tier::Exam];
 
-/// Which policy decides, in a sentence or two.
+/// Describes which policy currently decides containers.
 pub(super) fn summary(state: &pb::GetRolloutResponse) -> String {
     let active = &state.active_name;
     let Some(run) = &state.rollout else {
@@ -49,7 +49,7 @@ fn rate(part: u64, all: u64) -> String {
     }
 }
 
-/// `active` is the policy that is active now, which an ended run was not necessarily compared with.
+/// Renders a run. `active` names the currently active policy, which may differ from the baseline of a finished run.
 pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
     let running = run.state() == pb::RolloutState::Running;
     let baseline = if running {
@@ -98,7 +98,7 @@ pub(super) fn show(frame: &Frame, active: &str, run: &pb::Rollout) -> Markup {
     }
 }
 
-/// The containers for each pair of tiers.
+/// Renders the container counts by baseline tier and candidate tier.
 fn matrix(baseline: &str, run: &pb::Rollout) -> Markup {
     let count = |active: pb::Tier, candidate: pb::Tier| {
         let pair = run

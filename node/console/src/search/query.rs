@@ -1,4 +1,5 @@
-//! Turns the text of the search box and the filters into requests. Text that can mean several things is searched as each of them.
+//! Converts the search text and filters into API requests. Ambiguous text is searched under every possible
+//! interpretation.
 
 use jiff::civil::Date;
 use portcullis_proto::v1 as pb;
@@ -23,7 +24,7 @@ pub(super) const FILTERS: [&str; 11] = [
     "outcome",
     "tier",
 ];
-/// The value of `in` for traders.
+/// The value of the `in` parameter that searches traders.
 pub(super) const TRADERS: &str = "trader";
 
 pub(super) const OUTCOMES: [(&str, pb::InspectionOutcome); 7] = [
@@ -47,14 +48,14 @@ pub(super) const TIERS: [(&str, pb::Tier); 3] = [
     ("exam", pb::Tier::Exam),
 ];
 
-/// The API's longest bill number or vessel name, in bytes.
+/// The API's length limit for a bill number or vessel name.
 pub(super) const NAME_MAX: usize = 128;
 
-/// Results on a page, and in each group of a page that has several.
+/// Results per page for a single scope, and per scope when several are searched.
 const PAGE: u32 = 50;
 const GROUP: u32 = 15;
 
-/// What the text is compared with.
+/// The field in which to search for the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
     Container,
@@ -65,12 +66,12 @@ pub(super) enum Scope {
     Find,
     Threat,
     Officer,
-    /// There is no text.
+    /// No search text was given, so only the filters apply.
     All,
 }
 
 impl Scope {
-    /// The value of `in`.
+    /// Returns this scope's value for the `in` parameter.
     pub(super) fn keyword(self) -> &'static str {
         match self {
             Self::Container => "container",
@@ -168,7 +169,7 @@ impl Plan {
         })
     }
 
-    /// Whether the text alone may be the number of a bill of lading or the name of a vessel.
+    /// Returns whether this is an unfiltered search whose text could be a bill of lading number or a vessel name.
     pub(super) fn may_name_freight(&self, draft: &Draft) -> bool {
         let signs = self.text.chars().filter(|sign| sign.is_alphanumeric()).count();
         !self.filtered && draft.get("in").is_empty() && signs >= 3 && self.text.len() <= NAME_MAX
@@ -183,14 +184,14 @@ impl Plan {
     }
 }
 
-/// The number of letters and digits, or 0 if the text has other signs than these, spaces and hyphens.
+/// Counts the letters and digits, ignoring spaces and hyphens. Returns 0 if there is any other character.
 fn container_characters(text: &str) -> usize {
     let mut signs = text.chars().filter(|sign| !matches!(sign, ' ' | '-'));
     let count = signs.try_fold(0, |count, sign| sign.is_ascii_alphanumeric().then_some(count + 1));
     count.unwrap_or(0)
 }
 
-/// The API's name of a family or substance that is given as the reader's pages show it.
+/// Maps the localized name of a threat family or substance to its API name.
 fn threat(text: &str) -> String {
     let typed = text.to_lowercase();
     let named = FAMILIES.iter().find(|(_, one)| family(*one).to_lowercase() == typed);
@@ -205,7 +206,7 @@ fn is_commodity_code(text: &str) -> bool {
     is_digits(&digits) && (2..=10).contains(&digits.len())
 }
 
-/// Takes one date, or the two ends of a period, out of the text.
+/// Splits the text into its words and up to two dates.
 fn split_dates(text: &str) -> Result<(String, Vec<Date>), Problem> {
     let (mut words, mut dates) = (Vec::new(), Vec::new());
     let text = text.replace("..", " ");
@@ -222,7 +223,7 @@ fn split_dates(text: &str) -> Result<(String, Vec<Date>), Problem> {
     }
 }
 
-/// Three numbers in the shape of a date. `8507.60.00` is a commodity code instead.
+/// Returns whether `word` is three numbers shaped like a date. `8507.60.00` is treated as a commodity code.
 fn looks_like_a_date(word: &str) -> bool {
     let parts: Vec<&str> = word.split(['-', '.', '/']).collect();
     let lengths: Vec<usize> = parts.iter().map(|part| part.len()).collect();

@@ -1,4 +1,4 @@
-//! Traders by a part of their name, and the history of one.
+//! Trader search by partial name, and the trader history page.
 
 use axum::extract::Query;
 use axum::response::Response;
@@ -16,10 +16,10 @@ use crate::typed::short_date;
 use crate::words::{moment, number};
 
 pub(super) const SEARCH: &str = "PrivacyService/SearchParties";
-/// The most visits that the API returns.
+/// The API's limit on returned visits.
 const VISITS_MAX: u32 = 200;
 
-/// The address of a trader's history.
+/// Returns the URL of a trader's history page.
 pub(crate) fn trader_address(name: &str) -> String {
     address("/search/trader", &[("name", name)])
 }
@@ -39,7 +39,7 @@ async fn search(
     Ok(api.privacy().search_parties(request).await?.into_inner())
 }
 
-/// None without results, unless some names could not be searched.
+/// Renders the matching traders. Returns `None` if there are no matches and all records could be searched.
 pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
     let found = search(api, text, 20, 1).await?;
     let labels = [
@@ -78,7 +78,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     if !frame.may(SEARCH) {
         return forbidden(&frame, View::Search, &title);
     }
-    // An exact match comes first.
+    // A limit of 1 is enough, because an exact match is returned first.
     match search(&api, Fields(query).get("name"), 1, VISITS_MAX).await {
         Ok(found) => match found.traders.first() {
             Some(trader) => frame.page(View::Search, &title, "", &history(trader)),

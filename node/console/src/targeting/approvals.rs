@@ -1,4 +1,5 @@
-//! Actions that take two officers. Both officers make the same call: the first requests, and the second approves or rejects.
+//! Four-eyes approvals. One officer requests an action, and a second either approves it by making the same API call, or
+//! rejects it.
 
 use axum::extract::Form;
 use axum::response::Response;
@@ -25,13 +26,14 @@ const REVERSE: &str = "reverse_seizure";
 
 const GET_BILL: &str = "VisitService/GetBill";
 
-/// `subject` is the inspection. `more` are the further fields of a dismissal.
+/// Renders the form that requests `action`. `subject` is the inspection number, and `extra_fields` holds a dismissal's
+/// additional fields.
 pub(super) fn form(frame: &Frame, action: &str, subject: &str, more: &[(&str, String)], button: &str) -> Markup {
     let hidden = [("what", action.to_owned()), ("subject", subject.to_owned())];
     reason_form(frame, "/targeting/approvals", &[&hidden[..], more].concat(), button)
 }
 
-/// Requests the lifting of one agency's hold on a container, or else on a bill.
+/// Renders the form that requests lifting an agency's hold on a container or bill.
 pub(super) fn lift_form(frame: &Frame, container: &str, bill: &str, agency: pb::Agency, button: &str) -> Markup {
     let hidden = [
         ("what", LIFT.to_owned()),
@@ -42,7 +44,8 @@ pub(super) fn lift_form(frame: &Frame, container: &str, bill: &str, agency: pb::
     reason_form(frame, "/targeting/approvals", &hidden, button)
 }
 
-/// The form for a pending request: `approve` is the label of that button, if it has one. The requester can only take it back.
+/// Renders the form to approve or reject a pending request. `approve_label` is `None` for no approve button. The
+/// requester can only retract the request.
 pub(super) fn answer(
     frame: &Frame,
     request: &pb::PendingApproval,
@@ -60,7 +63,7 @@ pub(super) fn answer(
         ("agency", request.agency().as_str_name().to_owned()),
         ("record", STANDARD.encode(&request.hit)),
     ];
-    // Without TLS a name is only claimed, and the next officer may use the same browser.
+    // Compare only authenticated names: without TLS, the second officer may use the same browser.
     let is_own = frame.name == request.requested_by;
     let buttons = html! {
         @if let Some(label) = approve.filter(|_| !is_own && !frame.counts_as(&request.requested_by)) { button { (label) } }
@@ -68,7 +71,8 @@ pub(super) fn answer(
             button name="reject" value="1" { @if is_own { (say!("approvals-retract")) } @else { (say!("approvals-reject")) } }
         }
     };
-    // Enter presses the first button. A disabled one keeps a reason to reject from approving.
+    // Enter triggers the first button. A disabled first button prevents an accidental approval after typing a reason to
+    // reject.
     let guarded = html! { button hidden disabled {} (buttons) };
     html! {
         @if is_own { p.m { (say!("approvals-own")) } }
@@ -77,7 +81,7 @@ pub(super) fn answer(
     }
 }
 
-/// Rejects the requests that the decision form of a case can approve.
+/// Renders reject or retract forms for the requests that a case's decision form can approve.
 pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingApproval]) -> Markup {
     let pending = Vec::from_iter(
         pending
@@ -101,7 +105,7 @@ pub(crate) fn rejections(frame: &Frame, inspection: u64, pending: &[pb::PendingA
     }
 }
 
-/// The field `agency` of a form. A form without it is about customs' hold.
+/// Parses the form's `agency` field, which defaults to customs.
 pub(super) fn agency_of(draft: &Draft) -> Result<i32, Status> {
     match draft.get("agency") {
         "" => Ok(pb::Agency::Customs.into()),
@@ -111,7 +115,7 @@ pub(super) fn agency_of(draft: &Draft) -> Result<i32, Status> {
     }
 }
 
-/// The container or the bill that a hold or a request is about. Other agencies may open neither.
+/// Renders the container or bill of a hold or request. Other agencies get no link, because they may not open either.
 pub(super) fn target(frame: &Frame, container: &str, inspection: Option<u64>, bill: &str) -> Markup {
     html! {
         @if bill.is_empty() {
@@ -122,7 +126,7 @@ pub(super) fn target(frame: &Frame, container: &str, inspection: Option<u64>, bi
     }
 }
 
-/// The page that shows the holds on a bill, or on a container if `bill` is empty.
+/// Returns the URL of the page that lists the holds on `bill`, or on containers if `bill` is empty.
 pub(super) fn page_of(frame: &Frame, bill: &str) -> String {
     match !bill.is_empty() && frame.may(GET_BILL) {
         true => bill_address(bill),
@@ -141,7 +145,7 @@ pub(crate) fn section(frame: &Frame, pending: &[pb::PendingApproval]) -> Markup 
     }
 }
 
-/// Its name, and the method that approves it.
+/// Returns the action's label and the API method that approves it.
 fn describe(request: &pb::PendingApproval) -> (String, &'static str) {
     match request.action.as_str() {
         LIFT => (say!("approvals-lift"), "TargetingService/LiftHold"),
@@ -214,7 +218,7 @@ async fn reject(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Sta
     client(api).reject_approval(request).await.map(drop)
 }
 
-/// Returns whether the action still waits for a second officer.
+/// Requests or approves the action. Returns whether it still awaits a second officer.
 async fn call(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
     let inspection = draft.get("subject").parse().unwrap_or(0);

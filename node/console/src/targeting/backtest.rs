@@ -1,4 +1,4 @@
-//! What a rule would have selected among past inspections.
+//! Back-tests a rule against past inspections.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,17 +14,17 @@ use crate::language::say;
 use crate::search::{outcome, results};
 use crate::words::number;
 
-/// No further page is requested after this time, which leaves the page well within a node's default call timeout.
+/// Pagination stops after this long, to stay well within a node's default call timeout.
 const TIME_LIMIT: Duration = Duration::from_secs(3);
 const EXAMPLES: usize = 10;
 
-/// The sum of the pages of a back-test.
+/// Back-test results, accumulated over all response pages.
 #[derive(Default)]
 pub(super) struct Backtest {
     counts: BTreeMap<pb::InspectionOutcome, pb::RuleCount>,
     examples: Vec<pb::SearchResult>,
     unknown_reason: String,
-    /// Older inspections were left out for lack of time.
+    /// True if the time limit was reached before the older inspections were tested.
     partial: bool,
 }
 

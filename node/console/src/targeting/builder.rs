@@ -1,4 +1,4 @@
-//! The rule builder: writes a rule's condition in CEL from plain fields.
+//! The rule builder, which generates a rule's CEL condition from simple form fields.
 
 use maud::{Markup, html};
 
@@ -6,7 +6,7 @@ use crate::controls::{Draft, Problem};
 use crate::language::say;
 use crate::typed::is_digits;
 
-/// Separate the values of one field, of which one must match.
+/// Separators between the alternative values in a field.
 const SEPARATORS: [char; 2] = [',', ';'];
 const FIELD_MAX: usize = 400;
 
@@ -32,7 +32,7 @@ pub(super) fn fields(draft: &Draft) -> Markup {
     }
 }
 
-/// Writes the fields into the condition if they have changed since it was last written, and says whether it did.
+/// Regenerates the draft's expression if the builder's fields have changed. Returns whether it was regenerated.
 pub(super) fn apply(draft: &mut Draft) -> Result<bool, Problem> {
     let (new, old, current) = (condition(draft)?, draft.lines("built"), draft.lines("expression"));
     if new == old && !current.is_empty() {
@@ -50,7 +50,7 @@ pub(super) fn apply(draft: &mut Draft) -> Result<bool, Problem> {
     Ok(true)
 }
 
-/// All filled fields must hold. Words, codes and origin must hold for the same goods item.
+/// Builds the conjunction of all non-empty fields. Words, codes and origin must match the same goods item.
 fn condition(draft: &Draft) -> Result<String, Problem> {
     let values = |name: &str| {
         let values = draft.get(name).split(SEPARATORS).map(str::trim);
@@ -92,7 +92,7 @@ fn condition(draft: &Draft) -> Result<String, Problem> {
         one_of("g.origin", &countries("origins")?),
     ];
     let item = Vec::from_iter(item.into_iter().flatten()).join(" && ");
-    // The field is in upper case as far as it is ASCII.
+    // `container.vessel` has only its ASCII letters in upper case.
     let vessels = values("vessels").into_iter().flat_map(spellings);
     let vessels = Vec::from_iter(vessels.map(|name| name.to_ascii_uppercase()));
     let all = [
@@ -110,7 +110,7 @@ fn condition(draft: &Draft) -> Result<String, Problem> {
     Ok(Vec::from_iter(all.into_iter().flatten()).join("\n&& "))
 }
 
-/// A country, a UN/LOCODE or an owner code: two letters, and then letters or digits.
+/// Returns whether `word` is shaped like a country code, UN/LOCODE or owner code: two letters, then letters or digits.
 fn is_code(word: &str) -> bool {
     let fits = |(at, byte): (usize, u8)| byte.is_ascii_alphabetic() || (at >= 2 && byte.is_ascii_digit());
     word.bytes().enumerate().all(fits)
@@ -120,7 +120,8 @@ fn invalid(field: &str, text: &str) -> Problem {
     Problem::Input(say!("builder-invalid", field = field, text = text))
 }
 
-/// `lowerAscii` leaves other letters as they are, so a word with such letters needs its lower, title and upper case, and the typed one.
+/// Returns the spellings to match. `lowerAscii` leaves non-ASCII letters unchanged, so such a word needs its
+/// lower-case, title-case, upper-case and original forms.
 fn spellings(word: &str) -> Vec<String> {
     let lower = word.to_lowercase();
     let upper: String = word.chars().map(|sign| sign.to_uppercase().to_string()).collect();
@@ -151,7 +152,7 @@ fn one_of(field: &str, values: &[String]) -> Option<String> {
     }
 }
 
-/// A CEL string literal.
+/// Quotes `text` as a CEL string literal.
 fn quoted(text: &str) -> String {
     let escaped = text.chars().map(|sign| match sign {
         '"' | '\\' => format!("\\{sign}"),

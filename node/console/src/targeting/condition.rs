@@ -1,14 +1,15 @@
-//! A rule's condition in words. It covers what the builder writes and other plain comparisons; the rest is shown as code only.
+//! Describes a rule's CEL condition in natural language. Supports the builder's output and other simple comparisons.
+//! Other conditions are shown only as code.
 
 use crate::countries;
 use crate::language::{of_code, say};
 
-/// A condition that is nested deeper is easier to read as code.
+/// More deeply nested conditions are easier to read as code.
 const DEPTH_MAX: usize = 12;
 
-/// None unless all of the condition can be worded.
+/// Describes the condition. Returns `None` if any part of it is unsupported.
 pub(super) fn in_words(expression: &str) -> Option<String> {
-    // Stand-ins for the builder's two escapes, from Unicode's private use area.
+    // Private-use characters that temporarily replace the builder's two escape sequences.
     const BACKSLASH: &str = "\u{E001}";
     const QUOTE: &str = "\u{E002}";
     let text = expression.replace("\\\\", BACKSLASH).replace("\\\"", QUOTE);
@@ -19,7 +20,7 @@ pub(super) fn in_words(expression: &str) -> Option<String> {
     Some(words(&text, "", 0)?.replace(BACKSLASH, "\\").replace(QUOTE, "\""))
 }
 
-/// `item` is the variable of the enclosing loop over the goods.
+/// Describes a subexpression. `item` is the variable of the enclosing loop over the goods.
 fn words(text: &str, item: &str, depth: usize) -> Option<String> {
     let text = text.trim();
     if depth > DEPTH_MAX {
@@ -120,7 +121,7 @@ fn field(path: &str, item: &str) -> Option<String> {
     of_code("condition-field", &name, "")
 }
 
-/// Splits outside strings and brackets; none if those are unbalanced.
+/// Splits at separators outside strings and brackets. Returns `None` if quotes or brackets are unbalanced.
 fn split<'a>(text: &'a str, separator: &str) -> Option<Vec<&'a str>> {
     let (mut parts, mut start, mut depth, mut quote) = (Vec::new(), 0, 0_usize, None);
     for (at, sign) in text.char_indices() {

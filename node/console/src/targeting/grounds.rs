@@ -1,4 +1,4 @@
-//! Why a container is selected, with the instructions of its rules and the note of its hold.
+//! Renders the grounds on which a container was selected, with the rules' instructions and the hold's note.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -10,7 +10,8 @@ use crate::frame::{Frame, said};
 use crate::language::say;
 use crate::words::person;
 
-/// A list for other pages. Empty if nothing singles the container out, or the reader may not know.
+/// Renders the grounds as a list for other pages. Empty if there is no ground specific to this container, or the user
+/// lacks permission.
 pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
     if !frame.may("TargetingService/GetSelection") {
         return Markup::default();
@@ -27,7 +28,7 @@ pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> 
 
 fn list(found: &pb::GetSelectionResponse) -> Markup {
     let grounds = found.selection.iter().flat_map(|selection| &selection.grounds);
-    // A hold that is in force is shown with its note.
+    // Skip the ground of an active hold, which is shown separately with its note.
     let grounds =
         grounds.filter(|ground| ground.kind != "everything" && (ground.kind != "hold" || found.hold.is_none()));
     let grounds: Vec<_> = grounds.collect();

@@ -13,11 +13,11 @@ use crate::frame::{Frame, View, failed};
 use crate::language::say;
 use crate::words::{agency, person, stage, time};
 
-/// The API's limit for the reason of a hold, in bytes.
+/// The API's length limit for a hold's reason.
 const NOTE_MAX: usize = 4096;
 const PLACE: &str = "TargetingService/PlaceHold";
 
-/// `?container=` fills in the form, so that other pages can link to it.
+/// Shows the holds page. Other pages can prefill its form with `?container=`.
 pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     show(&api, &frame, &Draft::new(query)).await
 }
@@ -62,7 +62,8 @@ fn request(frame: &Frame, draft: &Draft) -> Result<pb::PlaceHoldRequest, Problem
     })
 }
 
-/// Why this is probably a typing error. A hold on another number stops nothing, and takes two officers to lift.
+/// Returns a warning if the container number looks mistyped. A hold on the wrong number misses its target, and needs
+/// two officers to lift.
 fn doubt(container: &str) -> Option<String> {
     let signs = container.bytes().filter(|sign| !b" -/".contains(sign));
     let signs = Vec::from_iter(signs.map(|sign| sign.to_ascii_uppercase()));
@@ -79,7 +80,7 @@ fn doubt(container: &str) -> Option<String> {
     }
 }
 
-/// ISO 6346. Letters count from 10 and skip the multiples of 11.
+/// Computes the ISO 6346 check digit. Letter values start at 10 and skip multiples of 11.
 fn check_digit(number: &[u8]) -> u32 {
     let value = |sign: u8| match sign {
         b'0'..=b'9' => u32::from(sign - b'0'),
@@ -155,7 +156,7 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
     form_for(frame, draft, &say!("holds-new"), &target)
 }
 
-/// The form on a bill's page; empty for a reader who places no holds.
+/// Renders the hold form for a bill's page. Empty if the user may not place holds.
 pub(crate) fn bill_form(frame: &Frame, bill: &str) -> Markup {
     let target = html! { input type="hidden" name="bill" value=(bill); };
     html! { @if frame.may(PLACE) && frame.status.cluster_version >= 4 { (form_for(frame, &Draft::new(Vec::new()), &say!("holds-new-bill"), &target)) } }
@@ -182,7 +183,8 @@ fn form_for(frame: &Frame, draft: &Draft, title: &str, target: &Markup) -> Marku
     }
 }
 
-/// Holds, each with the form that lifts it. The requests in `pending` are approved elsewhere on the page.
+/// Renders the holds, each with a form to lift it. Requests in `pending` get no approval form here, because the page
+/// shows one elsewhere.
 pub(crate) fn list(frame: &Frame, holds: &[pb::ContainerHold], pending: &[pb::PendingApproval]) -> Markup {
     html! { ul.entries { @for hold in holds { (entry(frame, hold, pending)) } } }
 }

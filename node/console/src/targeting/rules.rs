@@ -1,4 +1,4 @@
-//! Targeting rules: the list with their results, and the form that back-tests and adds one.
+//! The targeting rules page: the list of rules with their results, and the form to back-test and add a rule.
 
 use axum::extract::{Form, Query};
 use axum::response::Response;
@@ -15,7 +15,7 @@ use crate::language::say;
 use crate::typed::short_date;
 use crate::words::{capital, number, person, source};
 
-/// The API's limit for a condition, a reason and instructions, in bytes.
+/// The API's length limit for each of condition, reason and instructions.
 const TEXT_MAX: usize = 4096;
 const ADD: &str = "TargetingService/AddRule";
 const LIST: &str = "TargetingService/ListRules";
@@ -26,7 +26,7 @@ const EXAMPLES: [&str; 3] = [
     r#"!container.empty && size(seals) == 0"#,
 ];
 
-/// The sensors that a rule can add, with the names of their fields.
+/// The sensors that a rule can require, with their form field names.
 const SENSORS: [(&str, pb::Modality); 7] = [
     ("radiography", pb::Modality::Radiography),
     ("radiography-above", pb::Modality::RadiographyAbove),
@@ -53,14 +53,14 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     show(&api, &frame, &Draft::new(query), None).await
 }
 
-/// Both buttons of the form lead here. Only "add" changes anything.
+/// Handles the form's "test" and "add" buttons. Only "add" modifies state.
 pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let mut draft = Draft::new(sent);
     let adds = draft.get("do") == "add";
     if !frame.may(if adds { ADD } else { LIST }) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
-    // A condition that the analyst has not seen yet is tested, not added.
+    // A newly generated condition is only back-tested, so that the analyst sees it before it is added.
     let outcome = match builder::apply(&mut draft) {
         Ok(false) if adds => match add(&api, &frame, &draft).await {
             Ok(applied) => return done(RULES, &warned("added", applied)),
@@ -122,7 +122,7 @@ pub(super) async fn retire(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
     }
 }
 
-/// Newest first. The cluster keeps at most 1,000.
+/// Fetches all pages of rules, newest first. The cluster stores at most 1,000 rules.
 async fn list(api: &ApiClient, all: bool) -> Result<Vec<pb::TargetingRule>, Status> {
     let mut rules: Vec<pb::TargetingRule> = Vec::new();
     loop {
@@ -236,14 +236,14 @@ fn form(frame: &Frame, draft: &Draft) -> Markup {
                 p.s.m { (say!("rules-fields")) " " code { "portcullis rule fields" } }
             }
             div.halves { (draft.date("since", &say!("backtest-since"))) (draft.date("until", &say!("backtest-until"))) }
-            // The first submit button is also the one for Enter.
+            // Enter triggers the first submit button.
             div { button name="do" value="test" formnovalidate formaction=(format!("{RULES}#backtest")) { (say!("backtest-run")) } }
             @if frame.may(ADD) { (details(frame, draft)) } @else { p.s.m { (say!("rules-who-adds")) } }
         }
     }
 }
 
-/// What a rule needs besides its condition.
+/// Renders the rule's fields other than its condition.
 fn details(frame: &Frame, draft: &Draft) -> Markup {
     let unknown = [
         ("review", say!("rules-document-check")),

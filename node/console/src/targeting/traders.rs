@@ -1,4 +1,4 @@
-//! Targeting a trader. A rule cannot name one, because rules stay in the log for good; a watch list of the port's own can.
+//! Targets traders through a custom watch list. Rules cannot name traders, because rules stay in the log permanently.
 
 use axum::extract::Form;
 use axum::response::Response;
@@ -14,7 +14,7 @@ use crate::language::say;
 
 const IMPORT: &str = "WatchlistService/ImportWatchlist";
 const NAMES_MAX: usize = 20_000;
-/// After this time the list raises an alarm, so that somebody reviews it.
+/// An older list raises an alarm to prompt a review.
 const REVIEW_AFTER_DAYS: u32 = 365;
 
 pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
@@ -80,14 +80,14 @@ async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Prob
     Ok(())
 }
 
-/// One entry for each line.
+/// Converts one name per line into a watch list CSV file.
 fn csv(names: &str) -> String {
     let names = names.lines().map(str::trim).filter(|name| !name.is_empty());
     let rows = names.map(|name| format!("\"{}\",\n", name.replace('"', "\"\"")));
     String::from_iter(std::iter::once("Name,Reason\n".to_owned()).chain(rows))
 }
 
-/// The form that removes a list.
+/// Renders the form that removes a watch list.
 pub(super) fn removal(frame: &Frame, list: &str) -> Markup {
     html! {
         @if frame.may("WatchlistService/RemoveWatchlist") {

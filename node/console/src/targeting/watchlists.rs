@@ -24,7 +24,8 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(
     show(&api, &frame, &Draft::new(query), None).await
 }
 
-/// A POST, so that the name stays out of addresses. The text is checked both as a name and as an identifier.
+/// Checks the text against the watch lists, both as a name and as an identifier. Uses POST to keep the name out of
+/// URLs.
 pub(super) async fn check(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     if !frame.may("WatchlistService/CheckName") {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
@@ -108,7 +109,7 @@ async fn requests(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, Status> {
     Ok(client(api).list_approvals(request).await?.into_inner().approvals)
 }
 
-/// The open hits of a case, for its own page.
+/// Renders a case's open hits for the case page.
 pub(crate) async fn of_case(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
     if !frame.may("WatchlistService/ListHits") {
         return Markup::default();
@@ -203,7 +204,7 @@ fn details(addresses: &[String], countries: &[String], numbers: &[String]) -> Ma
     html! { @for line in lines.iter().filter(|line| !line.is_empty()) { br; (line) } }
 }
 
-/// Rows of a description list.
+/// Renders the matched watch list entry as description list rows.
 fn listing(listed: &pb::WatchlistMatch) -> Markup {
     html! {
         dt { (say!("hits-listed")) }

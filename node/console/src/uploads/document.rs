@@ -16,7 +16,7 @@ use crate::frame::{Frame, View, sentence};
 use crate::language::{number, say};
 use crate::words::container;
 
-/// The API's limit, and the same in Base64.
+/// The API's file size limit, before and after Base64 encoding.
 const FILE_MIB: usize = 32;
 const ENCODED_MIB: usize = 43;
 

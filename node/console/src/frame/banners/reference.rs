@@ -9,7 +9,8 @@ use portcullis_test_support::ReferencePage;
 
 use super::{rank, remedy};
 
-/// Alarms of every kind and every fixed name. The codec is the only complete list, so this tries subjects on each of its tags.
+/// Returns sample keys for every alarm kind and fixed name. Only the codec lists them all, so this decodes candidate
+/// subjects under each tag.
 fn samples() -> Vec<AlarmKey> {
     let ids = [
         Vec::new(),
@@ -34,7 +35,8 @@ fn samples() -> Vec<AlarmKey> {
     all
 }
 
-/// Such as `exit:CONTAINER` or `recovery:frozen`, with the placeholders that the parser's error message has.
+/// Returns a key's name pattern, such as `exit:CONTAINER` or `recovery:frozen`. The placeholders come from the parser's
+/// error message.
 fn pattern(key: &AlarmKey) -> String {
     let usage = "".parse::<AlarmKey>().unwrap_err().to_string();
     let prefix = format!("{}:", key.kind());
