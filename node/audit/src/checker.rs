@@ -1,4 +1,4 @@
-//! The checks of one entry that periods and cases share: invariants, the files that it names, and the counts.
+//! Per-entry checks shared by period and case packs: invariants, referenced files and report counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use crate::pack::{Content, Pack};
 use crate::readings::DeviceKeys;
 use crate::report::{FileCount, Report, Tally};
 
-/// So many files are remembered as checked. Thousands of entries can name one document.
+/// Capacity of the cache of checked files. Thousands of entries can reference the same document.
 const REMEMBERED: usize = 1 << 16;
 
 /// Decodes an entry and verifies its random draw.
@@ -23,7 +23,7 @@ pub(crate) fn read_leaf(bytes: &[u8]) -> Result<Proved, String> {
     Proved::new(from_bytes(bytes).map_err(|error| format!("it cannot be read: {error}"))?)
 }
 
-/// An entry in a few words, for a message about it.
+/// Returns a short description of an event, for error messages.
 pub(crate) fn label(event: &Event) -> String {
     match event.subjects().inspections.as_slice() {
         [inspection] => format!("{}, {inspection}", event.kind()),
@@ -39,7 +39,7 @@ pub(crate) struct Checker<'a> {
     checked: BTreeSet<Attachment>,
     files: BTreeMap<(Kind, Option<Omission>), u64>,
     signed_readings: u64,
-    /// Of each kind of note, the first entry and the count.
+    /// The first entry and the number of occurrences, by note text.
     notes: BTreeMap<&'static str, (u64, u64)>,
     now: Timestamp,
     draw_keys: u64,
@@ -65,7 +65,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Checks an entry. `before` is the state before it, and `rederive` then takes it into that state.
+    /// Checks an entry. `ledger_of` returns the ledger in `state` as it was before the entry, and `rederive` then
+    /// applies the entry to `state`.
     pub(crate) fn follow<S>(
         &mut self,
         (entry, in_scope): (u64, bool),
@@ -146,7 +147,7 @@ impl<'a> Checker<'a> {
             (None, Event::ScanRecorded { equipment, .. }) => (no, equipment, FIRST_SCAN_PASS),
             (None, _) => return Err(format!("{no} is not open")),
         };
-        // An external algorithm names the readings of its sensor once more.
+        // Evidence from an external algorithm repeats the reading range of its sensor.
         let evidence = event.evidence().iter().filter(|one| one.digest == attachment.digest);
         let mut ranges: Vec<_> = evidence.filter_map(|one| one.readings.as_ref()).collect();
         ranges.dedup();
@@ -194,7 +195,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Whether an entry so far names a file with this name, whatever its extension. Exact up to [`REMEMBERED`] files.
+    /// Returns whether any entry so far references this file, ignoring its extension. Exact for up to
+    /// [`MAX_CACHED_FILES`] files.
     pub(crate) fn names(&self, kind: Kind, file: &str) -> bool {
         let digest = file.split_once('.').and_then(|(digest, _)| digest.parse().ok());
         digest.is_some_and(|digest| self.checked.contains(&Attachment { kind, digest }))
@@ -216,7 +218,8 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// Whether a scan brings signed readings that are not checked yet. An installed scanner signs none, and a reanalysis names known ones.
+/// Returns whether a scan has signed readings that have not been checked yet. Installed scanners do not sign readings,
+/// and a reanalysis references readings that were already logged.
 fn is_new_live_scan(event: &Event, before: &Ledger) -> bool {
     matches!(event, Event::ScanRecorded { inspection, scan, .. }
         if scan.origin.scanner().is_none() && before.inspection(*inspection).is_none_or(|case| case.scan(scan.id).is_none()))

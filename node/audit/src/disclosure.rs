@@ -1,4 +1,5 @@
-//! What goes into a case pack: the configuration that its decisions rest on, and nothing that names another container.
+//! Selects the contents of a case pack. It includes the configuration behind the case's decisions and excludes anything
+//! that mentions another container.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +9,10 @@ use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, RuleNo};
 use portcullis_domain::scan::Origin;
 use portcullis_domain::selection::Ground;
 
-/// Whether a text has the number of another container: a word of four letters that ends in U, J, Z or K, then six digits, with or
-/// without a check digit.
+/// Returns whether `text` contains a container number other than `own`: four letters ending in U, J, Z or K, then six
+/// digits, with or without a check digit.
 ///
-/// Case, UTF-16, punctuation between these parts, and line breaks within them are ignored.
+/// Matching ignores letter case, UTF-16 encoding, punctuation between the parts and line breaks within them.
 pub fn names_other_container(text: &[u8], own: &EquipmentId) -> bool {
     // A line break can end a number, or be in the middle of one.
     [&b"\0"[..], b"\0\r\n"].into_iter().any(|ignored| {
@@ -23,7 +24,7 @@ pub fn names_other_container(text: &[u8], own: &EquipmentId) -> bool {
     })
 }
 
-/// The first ten characters of the container number that a text begins with.
+/// Parses a container number at the start of `text` and returns its first ten characters.
 fn container_at(text: &[u8]) -> Option<Vec<u8>> {
     let (letters, rest) = text.split_at_checked(4)?;
     if !letters.iter().all(u8::is_ascii_uppercase) || !b"UJZK".contains(&letters[3]) {
@@ -32,7 +33,7 @@ fn container_at(text: &[u8]) -> Option<Vec<u8>> {
     let (first, rest) = digits(rest);
     match first.len() {
         6 | 7 => Some([letters, &first[..6]].concat()),
-        // As on a door, `MSKU 123 456 5`. A telephone number goes on with more digits.
+        // The grouping used on container doors: `MSKU 123 456 5`. More trailing digits suggest a telephone number.
         3 => {
             let (second, rest) = digits(rest);
             (second.len() == 3 && digits(rest).0.len() <= 1).then(|| [letters, first, second].concat())
@@ -41,15 +42,15 @@ fn container_at(text: &[u8]) -> Option<Vec<u8>> {
     }
 }
 
-/// The digits after at most three separators, and the rest.
+/// Skips up to three separators, then returns the leading digits and the remaining text.
 fn digits(text: &[u8]) -> (&[u8], &[u8]) {
     let separators = text.iter().take(3).take_while(|byte| b" \t-/.,;_".contains(byte));
     let text = &text[separators.count()..];
     text.split_at(text.iter().take(8).take_while(|byte| byte.is_ascii_digit()).count())
 }
 
-/// Whether an entry belongs into the pack of a case. A node failure that aborts several passes does, and names the others by their
-/// inspection numbers only.
+/// Returns whether an entry belongs in the pack of a case. A node failure that aborts several passes is included, since
+/// it identifies the other cases only by inspection number.
 pub fn is_of_case(event: &Event, inspection: InspectionNo) -> bool {
     let subjects = event.subjects().inspections;
     match event {
@@ -58,7 +59,7 @@ pub fn is_of_case(event: &Event, inspection: InspectionNo) -> bool {
     }
 }
 
-/// Chooses, from the configuration entries of a log, those that one case needs.
+/// Selects the configuration entries of the log that are needed to verify one case.
 #[derive(Debug)]
 pub struct Configuration {
     equipment: EquipmentId,
@@ -66,7 +67,7 @@ pub struct Configuration {
     lanes: BTreeMap<LaneId, Vec<u64>>,
     scanners: BTreeMap<DeviceId, Vec<u64>>,
     rules: BTreeMap<RuleNo, Option<Vec<u64>>>,
-    /// The policies that the case names, and the first entry that holds each policy.
+    /// The policies that the case references. `policy_entries` has the first entry that contains each policy.
     named: BTreeSet<Digest>,
     policies: BTreeMap<Digest, u64>,
     activations: Vec<(u64, Digest)>,
@@ -75,12 +76,12 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    /// Prepares for a case that was announced at this entry.
+    /// Creates a selector for the case that was announced at entry `announced` and has the given history.
     pub fn new<'a>(equipment: EquipmentId, announced: u64, course: impl IntoIterator<Item = &'a Leaf>) -> Self {
         let (mut lanes, mut rules, mut named) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         let mut scanners = BTreeMap::new();
         for leaf in course {
-            // Not for scans from before cluster version 6: a verifier of 0.5.0 would refuse their scanners' entries.
+            // Skips scans from before cluster version 6, because a 0.5.0 verifier would reject their scanners' entries.
             if let Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } = &leaf.event
                 && let Origin::LaneScanner { id, signed: true, .. } = &scan.origin
             {
@@ -123,7 +124,8 @@ impl Configuration {
         }
     }
 
-    /// The entry up to which a case needs configuration: the end of its visit, or a scan that was delivered after that.
+    /// Returns the entry up to which a case needs configuration: the end of its visit, or its last scan if that was
+    /// delivered later.
     pub fn end_of(course: &[(u64, Leaf)]) -> Option<u64> {
         let closed = course.iter().find(|(_, leaf)| {
             matches!(
@@ -142,7 +144,7 @@ impl Configuration {
             .max()
     }
 
-    /// Takes the next configuration entry from before the end of the case.
+    /// Considers a configuration entry for inclusion. Call this in log order, up to the end of the case.
     pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
         let earlier = entry < self.announced;
         let held = leaf.event.policy().map(|policy| policy.digest());
@@ -166,7 +168,7 @@ impl Configuration {
             }
             Event::LaneDefined { spec } => {
                 if let Some(entries) = self.lanes.get_mut(&spec.id) {
-                    // Readings from just before the pass can have the previous key.
+                    // Readings taken just before the pass may be signed with the previous key.
                     if earlier && entries.len() == 2 {
                         entries.remove(0);
                     }
@@ -188,7 +190,7 @@ impl Configuration {
         }
     }
 
-    /// The chosen entries.
+    /// Returns the selected entries.
     pub fn entries(self) -> BTreeSet<u64> {
         let active = self.activations.iter().map(|(_, digest)| digest);
         let policies = active.chain(&self.named).filter_map(|digest| self.policies.get(digest));

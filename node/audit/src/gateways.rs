@@ -1,4 +1,5 @@
-//! Records of installed scanners: signed by their gateway, and logged with the numbers, alarms and files that it signed.
+//! Verifies that each record of an installed scanner is signed by its gateway, and that the logged container numbers,
+//! alarms and files match the signed ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +31,7 @@ pub(crate) struct GatewaySignatures {
     keys: BTreeMap<DeviceId, Vec<RegisteredKey>>,
     /// The commitments of the records with a valid signature.
     verified: BTreeSet<Digest>,
-    /// Those of the other records, by reason.
+    /// The commitments of the records that could not be checked, by reason.
     unchecked: BTreeMap<&'static str, BTreeSet<Digest>>,
     under_replaced_key: u64,
 }
@@ -126,7 +127,8 @@ fn is_signed_with(record: &SignedRecord, key: &[u8; 32]) -> bool {
     VerifyingKey::from_bytes(key).and_then(verify).is_ok()
 }
 
-/// The capture time is not compared: the log has it on the port's clock, and keeps the earliest one of all revisions.
+/// Compares a logged scan with the signed fields. The capture time is excluded, because the log stores it in port time
+/// and retains the earliest value across revisions.
 fn agrees(scan: &Scan, signed: &SignedFields) -> bool {
     let unnamed = placeholder(scan.id, scan.position);
     let named = signed.containers.get(usize::from(scan.position)).unwrap_or(&unnamed);
@@ -147,7 +149,7 @@ fn agrees(scan: &Scan, signed: &SignedFields) -> bool {
             .map(|(kind, size, digest)| (*kind, *size, digest.is_some())))
 }
 
-/// Compares the files that the pack has. The report counts the others as omitted.
+/// Compares the files in the pack with their signed digests. Absent files are counted as omitted in the report.
 fn has_signed_files(pack: &Pack, scan: &Scan, signed: &SignedFields) -> Result<bool, String> {
     for (file, (.., expected)) in scan.files.iter().zip(&signed.files) {
         let Some(digest) = file.stored else { continue };
@@ -170,7 +172,7 @@ fn has_signed_files(pack: &Pack, scan: &Scan, signed: &SignedFields) -> Result<b
     Ok(true)
 }
 
-/// An original file is stored as a series of opaque readings.
+/// Reassembles an original file from the opaque readings that store it.
 fn unpack_file(stored: &[u8]) -> Option<Vec<u8>> {
     let mut content = Vec::new();
     for reading in from_bytes::<Vec<SignedReading>>(stored).ok()? {

@@ -1,5 +1,5 @@
-//! The files of a pack, and its manifest. No name in a pack is ever taken from its contents: names are constants, numbers and
-//! digests.
+//! The file layout and manifest of a pack. File names consist only of constants, numbers and digests, never of text
+//! from the pack's contents.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The value of [`Manifest::format`].
 pub const FORMAT: &str = "portcullis-audit-pack/1";
-/// The readable summary. It is a rendering, and is not verified.
+/// File name of the human-readable summary, which is not verified.
 pub const SUMMARY: &str = "summary.html";
 pub(crate) const MANIFEST: &str = "pack.json";
 pub(crate) const CHECKPOINT: &str = "checkpoint";
@@ -28,13 +28,13 @@ pub(crate) fn consistency_file(size: u64) -> String {
     format!("consistency/{size}")
 }
 
-/// `pack.json`. It is not signed: it says what to verify, and the result repeats it.
+/// The contents of `pack.json`. It is unsigned: it only defines what to verify, and the report restates that scope.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Manifest {
-    /// [`FORMAT`].
+    /// Always [`FORMAT`].
     pub format: String,
-    /// What the pack is about.
+    /// The period or case that the pack covers.
     pub scope: Scope,
     /// False if raw readings were left out.
     pub readings: bool,
@@ -42,33 +42,33 @@ pub struct Manifest {
     pub personal_data: bool,
 }
 
-/// The entries of a pack.
+/// The log entries that a pack covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Scope {
-    /// The log from entry 0, because a decision depends on all that came before it.
+    /// A period. The pack contains the log from entry 0, because a decision depends on all earlier entries.
     Period {
-        /// The first entry of the period. The files that earlier entries name are not included, except for models.
+        /// The first entry of the period. Files referenced by earlier entries are not included, except for models.
         first_entry: u64,
         /// The number of entries.
         entries: u64,
     },
     /// The entries of one inspection and of its configuration, each with an inclusion proof.
     Case {
-        /// Its number.
+        /// The inspection number.
         inspection: u64,
-        /// Ascending.
+        /// The entry numbers, in ascending order.
         entries: Vec<u64>,
     },
 }
 
-/// A file of a pack cannot be read or written.
+/// An error reading or writing a file of a pack.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", path.display())]
 pub struct FileError {
-    /// The file.
+    /// The path of the file.
     pub path: PathBuf,
-    /// What is wrong.
+    /// The cause of the failure.
     pub why: String,
 }
 

@@ -1,7 +1,9 @@
-//! Audit packs, and their verification without a cluster (P8, P16). `docs/reference/log.md` has the format.
+//! Writes and verifies audit packs: exports of the decision log that can be checked without a cluster (invariants P8,
+//! P16). `docs/reference/log.md` describes the format.
 //!
-//! A [`Writer`] builds a pack. [`verify`] checks one: signatures and proofs with `portcullis-tlog`, decisions by replaying them
-//! through the ledger, and invariants with the independent checks of `portcullis_domain::audit`.
+//! Start with [`Writer`], which builds a pack, and [`verify`], which checks it: signatures and proofs with
+//! `portcullis-tlog`, decisions by replaying them through the ledger, and invariants with the independent checks of
+//! `portcullis_domain::audit`.
 
 mod attachment;
 mod case;

@@ -1,4 +1,4 @@
-//! Reading a pack, which is untrusted: only regular files below its directory, each up to a limit.
+//! Reads a pack as untrusted input: only regular files under its directory are opened, and sizes are limited.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
@@ -11,29 +11,29 @@ use portcullis_domain::text_file;
 use crate::attachment::{Attachment, EXTENSIONS, Kind, OMITTED, Omission, SALT, extension};
 use crate::layout::{self, FORMAT, FileError, Manifest};
 
-/// The largest manifest, checkpoint, key chain or proof, and the largest other file, in bytes.
+/// Size limit for a manifest, checkpoint, key chain or proof.
 const TEXT_MAX: u64 = 1 << 20;
 const ATTACHMENT_MAX: u64 = 512 << 20;
 const SALT_BYTES: usize = 16;
 
-/// A pack on a disk.
+/// An audit pack on disk.
 #[derive(Debug)]
 pub struct Pack {
     directory: PathBuf,
     manifest: Manifest,
 }
 
-/// What a pack has of a file that an entry names.
+/// The result of looking up a file that an entry references.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Content {
-    /// The file, which matches its digest.
+    /// The file is present and matches its digest.
     Present {
-        /// Its path in the pack.
+        /// The path within the pack.
         name: String,
-        /// Its bytes.
+        /// The file contents.
         bytes: Vec<u8>,
     },
-    /// The exporter's reason for its absence.
+    /// The file is absent, for the reason given by the exporter.
     Omitted(Omission),
 }
 
@@ -41,7 +41,7 @@ impl Pack {
     /// Reads the manifest of a pack.
     ///
     /// # Errors
-    /// When the directory is no pack of a known format.
+    /// Fails if the directory is not a pack in a known format.
     pub fn open(directory: &Path) -> Result<Self, FileError> {
         let path = directory.join(layout::MANIFEST);
         if !directory.is_dir() {
@@ -64,15 +64,15 @@ impl Pack {
         })
     }
 
-    /// Its manifest.
+    /// Returns the manifest.
     pub fn manifest(&self) -> &Manifest {
         &self.manifest
     }
 
-    /// A file that an entry names.
+    /// Reads a file that an entry references.
     ///
     /// # Errors
-    /// When it does not match its digest, or is missing without a reason.
+    /// Fails if the file does not match its digest, or is missing without a stated reason.
     pub fn content(&self, attachment: Attachment) -> Result<Content, String> {
         if !attachment.kind.is_in(&self.manifest) {
             return Ok(Content::Omitted(Omission::LeftOut));
@@ -86,7 +86,7 @@ impl Pack {
             let digest = match attachment.kind {
                 Kind::Personal => {
                     let salt = self.bytes(&attachment.file(SALT), SALT_BYTES as u64)?;
-                    // With a shorter salt, its rest would pass as the beginning of the content.
+                    // Without the length check, a forger could move the end of the salt to the start of the content.
                     (salt.len() == SALT_BYTES).then(|| Digest::of(&[&salt[..], &bytes].concat()))
                 }
                 _ => Some(Digest::of(&bytes)),
@@ -105,7 +105,7 @@ impl Pack {
         reason.map(Content::Omitted).ok_or_else(missing)
     }
 
-    /// The names of the files in one of its directories, up to a limit.
+    /// Returns up to `limit` file names from a subdirectory of the pack.
     pub(crate) fn list(&self, directory: &str, limit: usize) -> Vec<String> {
         let path = self.directory.join(directory);
         let real = path.symlink_metadata().is_ok_and(|found| found.is_dir());
@@ -135,7 +135,7 @@ impl Pack {
     }
 }
 
-/// Follows no symbolic link, and opens no device or pipe.
+/// Opens a regular file, if it exists. Rejects symbolic links, devices and pipes.
 fn open(directory: &Path, name: &str) -> Result<Option<File>, String> {
     let mut path = directory.to_owned();
     let mut parts = name.split('/').peekable();

@@ -1,4 +1,4 @@
-//! Verifying the log from entry 0, in one pass with bounded memory.
+//! Verifies the log from entry 0, in one pass with bounded memory.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -16,14 +16,14 @@ use crate::layout::{ENTRIES, HASHES};
 use crate::pack::Pack;
 use crate::report::{Problem, Report};
 
-/// A batch ends at so many entries or bytes.
+/// A batch ends when it reaches either limit.
 const BATCH: usize = 2048;
 const BATCH_BYTES: usize = 2 << 20;
 
-/// An entry with its hash, or why it is wrong.
+/// A decoded entry and its hash, or the reason it is invalid.
 type Read = Result<(Proved, Digest), String>;
 
-/// The roots that the pack's hashes give at these sizes, none of them above `entries`.
+/// Computes the tree root at each of `sizes` from the pack's leaf hashes. No size may exceed `entries`.
 pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap<u64, Digest>, String> {
     let file = pack.file(HASHES)?;
     let unreadable = |error| format!("{HASHES} cannot be read: {error}");
@@ -45,7 +45,7 @@ pub(crate) fn roots(pack: &Pack, entries: u64, sizes: &[u64]) -> Result<BTreeMap
     Ok(roots)
 }
 
-/// Re-derives the entries up to the first that is wrong.
+/// Re-derives the entries, stopping at the first invalid one.
 pub(crate) fn replay(pack: &Pack, first_entry: u64, entries: u64, report: &mut Report) -> Result<(), Problem> {
     let buffered = |name| pack.file(name).map(|file| BufReader::with_capacity(1 << 20, file));
     let mut source = Source {
@@ -87,7 +87,7 @@ struct Source {
 }
 
 impl Source {
-    /// Reads, hashes and decodes on all processors, until an entry is wrong or nobody receives.
+    /// Reads entries and hashes and decodes them in parallel. Stops early if a read fails or the receiver is dropped.
     fn send_all(&mut self, sender: &SyncSender<Vec<Read>>) {
         let threads = thread::available_parallelism().map_or(1, |count| count.get().min(16));
         while self.left > 0 {
@@ -116,7 +116,7 @@ impl Source {
             }
         }
         if !self.entries.fill_buf().is_ok_and(<[u8]>::is_empty) {
-            let extra = format!("{ENTRIES} goes on after the last entry that the checkpoint proves");
+            let extra = format!("{ENTRIES} continues after the last entry that the checkpoint proves");
             drop(sender.send(vec![Err(extra)]));
         }
     }

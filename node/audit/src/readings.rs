@@ -1,4 +1,5 @@
-//! Raw readings: signed by the device that the log names, and about the container of their evidence.
+//! Verifies that raw readings are signed by the device recorded in the log and belong to the same container as their
+//! evidence.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use portcullis_domain::lane::LaneSpec;
 use portcullis_domain::reading::{InLane, SignedReading};
 use portcullis_wire::reading::decode_reading;
 
-/// The current key of each device, and the key before it until the device's next evidence: a key can change during a pass.
+/// The current and previous key of each device. A key can change during a pass, so the previous key stays valid until
+/// the device's next evidence.
 #[derive(Debug, Default)]
 pub(crate) struct DeviceKeys(BTreeMap<DeviceId, ([u8; 32], Option<[u8; 32]>)>);
 
@@ -26,14 +28,15 @@ impl DeviceKeys {
         }
     }
 
-    /// Evidence of this device is recorded.
+    /// Call this after recording evidence from the device.
     pub(crate) fn used(&mut self, device: &DeviceId) {
         if let Some((_, former)) = self.0.get_mut(device) {
             *former = None;
         }
     }
 
-    /// Checks the readings behind one piece of evidence, and counts them. `pass` is none for evidence after the conclusion.
+    /// Verifies the readings behind one piece of evidence and returns their count. `pass` is `None` for evidence after
+    /// the conclusion.
     pub(crate) fn check(
         &self,
         kept: &[u8],
@@ -59,7 +62,7 @@ impl DeviceKeys {
             let reading = decode_reading(&signed.body).map_err(|error| wrong(format!("cannot be read: {error}")))?;
             let header = &reading.header;
             if (&header.device, header.boot) != (device, range.boot) {
-                return Err(wrong("is from another device, or another start of it".to_owned()));
+                return Err(wrong("is from another device, or another boot of the same device".to_owned()));
             }
             let in_lane = InLane {
                 inspection: no,

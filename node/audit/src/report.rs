@@ -6,53 +6,53 @@ use serde::Serialize;
 
 use crate::attachment::{Kind, Omission};
 
-/// What was verified, what is wrong, and what could not be checked.
+/// A verification report: the checks that passed, failed or could not be run.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Report {
-    /// Nothing is wrong. Without `trusted`, this says only that the pack agrees with itself.
+    /// No problems were found. Without `trusted`, this means only that the pack is self-consistent.
     pub verified: bool,
-    /// Nothing is wrong, and a trusted key has signed the checkpoint.
+    /// No problems were found, and a trusted key signed the checkpoint.
     pub trusted: bool,
-    /// The lowest entry that is known to be wrong. Later entries are not checked.
+    /// The first entry known to be invalid. Later entries are not checked.
     pub first_wrong_entry: Option<u64>,
-    /// What is wrong.
+    /// The problems found.
     pub problems: Vec<Problem>,
     /// The origin of the checkpoint.
     pub origin: String,
-    /// Its size.
+    /// The tree size of the checkpoint.
     pub size: u64,
-    /// Its root, in hex.
+    /// The root hash of the checkpoint, in hex.
     pub root: String,
-    /// The trusted key that signed it.
+    /// The trusted key that signed the checkpoint.
     pub signed_by: Option<String>,
-    /// The trusted witnesses that cosigned it.
+    /// The trusted witnesses that cosigned the checkpoint.
     pub cosigned_by: Vec<String>,
-    /// The sizes of the kept checkpoints that it extends.
+    /// The sizes of the auditor's saved checkpoints that the pack's checkpoint extends.
     pub consistent_with: Vec<u64>,
     /// The inspection of a case pack.
     pub inspection: Option<u64>,
-    /// All entries that passed.
+    /// Counts for all entries that passed verification.
     pub checked: Tally,
-    /// Those of the period or the case.
+    /// Counts for the verified entries within the period or case.
     pub in_scope: Tally,
-    /// The files that entries name, by kind and by reason of absence.
+    /// Counts of referenced files, by kind and omission reason.
     pub files: Vec<FileCount>,
     /// Readings whose device signature is valid.
     pub signed_readings: u64,
     /// Records of installed scanners whose gateway signature is valid.
     pub signed_records: u64,
-    /// Events that the rules allow, and that an auditor should look at.
+    /// Events that the rules allow but that an auditor should review.
     pub notes: Vec<String>,
-    /// What the verification does not show.
+    /// Descriptions of the properties that were not verified.
     pub not_checked: Vec<String>,
 }
 
-/// Something that fails the verification.
+/// A verification failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Problem {
-    /// The entry, if it is about one.
+    /// The affected entry, if any.
     pub entry: Option<u64>,
-    /// What is wrong.
+    /// A description of the failure.
     pub what: String,
 }
 
@@ -71,14 +71,14 @@ impl From<String> for Problem {
     }
 }
 
-/// A number of files.
+/// The number of files with the same kind and omission reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct FileCount {
-    /// What they hold.
+    /// The kind of content.
     pub kind: Kind,
-    /// Why they are absent; none if they are present and match their digests.
+    /// The omission reason, or `None` if the files are present and match their digests.
     pub omitted: Option<Omission>,
-    /// How many.
+    /// The number of files.
     pub count: u64,
 }
 
@@ -87,19 +87,19 @@ pub struct FileCount {
 pub struct Tally {
     /// All entries.
     pub entries: u64,
-    /// The time of the first, milliseconds since 1970.
+    /// The time of the first entry, in milliseconds since 1970.
     pub first_at_ms: Option<u64>,
-    /// The time of the last.
+    /// The time of the last entry, in milliseconds since 1970.
     pub last_at_ms: Option<u64>,
     /// Containers announced.
     pub inspections: u64,
     /// Selections, reselections and referrals.
     pub selections: u64,
-    /// Those with a random draw.
+    /// Selections with a random draw.
     pub draws: u64,
     /// Conclusions, including the proposals of observe-only lanes.
     pub conclusions: u64,
-    /// Those for a review or an examination.
+    /// Conclusions that recommend a review or an examination.
     pub held: u64,
     /// Rescans.
     pub rescans: u64,

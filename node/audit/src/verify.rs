@@ -1,4 +1,4 @@
-//! Verifying a pack: the checkpoint, its consistency with those that the auditor kept, then the entries.
+//! Verifies a pack: first the checkpoint, then its consistency with the auditor's saved checkpoints, then the entries.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,8 @@ use crate::pack::Pack;
 use crate::period;
 use crate::report::{Problem, Report};
 
-/// Verifies a pack against the keys and the earlier checkpoints that the auditor obtained elsewhere. Also returns the case of a
-/// case pack whose entries pass.
+/// Verifies a pack against trusted keys and saved checkpoints that the auditor obtained independently. For a case pack
+/// with valid entries, also returns the reconstructed case.
 pub fn verify(pack: &Pack, trust: Option<&Trust>, kept: &[Checkpoint]) -> (Report, Option<Case>) {
     let mut report = Report::default();
     let case = check(pack, trust, kept, &mut report).unwrap_or_else(|problem| {
@@ -81,7 +81,8 @@ fn check(
     }
 }
 
-/// `roots` has those that the pack's own entries give. Origins are not compared: a restored cluster continues the same tree.
+/// Checks that `checkpoint` extends each saved checkpoint. `roots` holds the roots computed from the pack's own
+/// entries, by tree size. Origins need not match, because a restored cluster continues the same tree.
 fn check_kept(
     pack: &Pack,
     checkpoint: &Checkpoint,
@@ -134,7 +135,7 @@ fn extends(pack: &Pack, old: &Checkpoint, new: &Checkpoint) -> Result<(), String
     verify_consistency(old, new, &proof.proof).map_err(|error| error.to_string())
 }
 
-/// What a successful verification does not show.
+/// Lists the properties that a successful verification does not prove.
 fn limits(pack: &Pack, kept: &[Checkpoint], report: &Report) -> Vec<String> {
     let mut limits = Vec::new();
     if !report.trusted {

@@ -1,4 +1,4 @@
-//! Writing a pack: into a temporary directory, which gets its name when it is complete.
+//! Writes a pack into a temporary directory and renames it once complete.
 
 use std::fs::{self, File};
 use std::io::{BufWriter, Write as _};
@@ -11,18 +11,18 @@ use tempfile::TempDir;
 use crate::attachment::{Attachment, EXTENSIONS, OMITTED, Omission, SALT, extension};
 use crate::layout::{self, FileError, Manifest};
 
-/// A pack that is being written. Dropping it deletes it.
+/// Builds a pack. Dropping the writer deletes the unpublished pack.
 #[derive(Debug)]
 pub struct Writer {
     directory: TempDir,
     destination: PathBuf,
-    /// The entries and the hashes of a period.
+    /// The entries file and hashes file of a period pack.
     log: Option<[BufWriter<File>; 2]>,
 }
 
-#[allow(clippy::missing_errors_doc, reason = "each fails when a file cannot be written")]
+#[allow(clippy::missing_errors_doc, reason = "every method fails if a file cannot be written")]
 impl Writer {
-    /// Begins a pack. The destination must not exist, or be an empty directory. Only its owner can read the pack.
+    /// Starts a pack that only its owner can read. The destination must be absent or an empty directory.
     pub fn create(destination: &Path) -> Result<Self, FileError> {
         let empty = fs::read_dir(destination).is_ok_and(|mut files| files.next().is_none());
         let taken = destination
@@ -44,7 +44,7 @@ impl Writer {
         })
     }
 
-    /// Where the pack is until it is [published](Self::publish).
+    /// Returns the pack's temporary location, valid until it is [published](Self::publish).
     pub fn path(&self) -> &Path {
         self.directory.path()
     }
@@ -79,7 +79,7 @@ impl Writer {
         self.write(&layout::consistency_file(proof.old), proof.to_string().as_bytes())
     }
 
-    /// Whether a file or its omission is already written.
+    /// Returns whether the file or its omission marker has already been written.
     pub fn has(&self, attachment: Attachment) -> bool {
         let mut extensions = EXTENSIONS.into_iter().chain([OMITTED]);
         extensions.any(|extension| self.path().join(attachment.file(extension)).exists())
@@ -93,7 +93,7 @@ impl Writer {
         self.write(&attachment.file(extension(content)), content)
     }
 
-    /// States why a file is missing.
+    /// Records why a file is omitted.
     pub fn omit(&self, attachment: Attachment, why: Omission) -> Result<(), FileError> {
         self.write(&attachment.file(OMITTED), format!("{}\n", why.describe()).as_bytes())
     }

@@ -17,7 +17,7 @@ use super::report::PauseResult;
 use super::system::{Kind, System};
 use super::writers::{Acknowledged, Written};
 
-/// A stream that is idle for longer has failed; a node sends a bookmark every second.
+/// Idle timeout for the event stream. A healthy node sends a bookmark every second.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
 /// Keys per response.
 const PAGE_SIZE: i64 = 10_000;
@@ -42,8 +42,8 @@ pub(super) async fn verify(system: &mut System, written: &Written, gaps: &mut Pa
     Ok(())
 }
 
-/// Numbers of the requests of this source that opened an inspection, from the first entry of the decision log to its head,
-/// and how many did so more than once.
+/// Scans the whole decision log for announcements from `source`. Returns their request numbers and the number of
+/// duplicates.
 async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSet<u64>, u64)> {
     let head = LogServiceClient::new(connect(address)?)
         .get_head(pb::GetHeadRequest {
@@ -70,7 +70,7 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
     while next < head.size {
         let response = timeout(STREAM_TIMEOUT, events.message())
             .await
-            .context("the log's stream is silent")?;
+            .context("the log stream timed out")?;
         let item = response
             .map_err(|status| anyhow::anyhow!("reading the log: {status}"))?
             .context("the log's stream ended")?
@@ -96,7 +96,7 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
     Ok((present, duplicates))
 }
 
-/// Numbers of the keys of this series.
+/// Returns the request numbers of the keys that etcd holds for `series`.
 async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>> {
     let mut client = KvClient::new(connect(address)?).max_decoding_message_size(64 << 20);
     let prefix = series.key("");
@@ -118,13 +118,13 @@ async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>>
             .map_err(|status| anyhow::anyhow!("reading etcd's keys: {status}"))?
             .into_inner();
         for found in &page.kvs {
-            let key = std::str::from_utf8(&found.key).context("a key that is not text")?;
+            let key = std::str::from_utf8(&found.key).context("key is not valid UTF-8")?;
             present.insert(
                 key.trim_start_matches(&prefix)
                     .parse()
-                    .context("a key that was not written")?,
+                    .context("key was not written by the benchmark")?,
             );
-            // The next key in order.
+            // Resume just after this key.
             from = format!("{key}\0");
         }
         if !page.more {

@@ -1,4 +1,4 @@
-//! `portcullis bench` as it is typed.
+//! Command-line arguments of `portcullis bench`.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -20,17 +20,17 @@ Examples:
     Commit(CommitArgs),
     /// Measure writes over a stream, with several batches in flight.
     Stream(StreamArgs),
-    /// Measure reads of single inspections, at the leader and at a follower.
+    /// Measure reads of single cases, at the leader and at a follower.
     Read(ReadArgs),
     /// Kill the leader under load: measure the time until the next write succeeds, and check that none is lost.
     Failover(FailoverArgs),
     /// Transfer leadership under load: measure the longest pause between writes, and check that no request fails.
     Handover(HandoverArgs),
-    /// Measure whole inspections with simulated devices, from complete evidence to the conclusion.
+    /// Measure whole cases with simulated devices, from complete evidence to the recommendation.
     Inspect(InspectArgs),
-    /// Measure a vessel's document from the file to the last selection, while lanes keep working.
+    /// Measure vessel document intake, from file to last selection, while lanes keep working.
     Document(DocumentBenchArgs),
-    /// Measure the intake of an installed scanner: one record to its case, and a backlog.
+    /// Measure intake from an installed scanner: record latency and backlog throughput.
     Scan(ScanBenchArgs),
     /// Simulate four installed lanes near capacity, one failing for an hour, and compare missed deadlines with round robin.
     Schedule(ScheduleBenchArgs),
@@ -106,7 +106,7 @@ pub struct ComparisonArgs {
 }
 
 impl ComparisonArgs {
-    /// How many systems are measured.
+    /// Returns the number of systems to measure.
     pub fn systems(&self) -> u64 {
         1 + u64::from(self.beside.is_some())
     }
@@ -132,7 +132,7 @@ pub enum Target {
     All,
 }
 
-/// How long and how often.
+/// Duration and rounds.
 #[derive(Debug, Clone, Args)]
 pub struct PaceArgs {
     /// Seconds to measure for each row and system, without warm-up.
@@ -149,16 +149,16 @@ pub struct PaceArgs {
 /// `portcullis bench commit`.
 #[derive(Debug, Clone, Args)]
 pub struct CommitArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// What is measured beside it.
+    /// The system to compare with.
     #[command(flatten)]
     pub other: ComparisonArgs,
-    /// How clients reach the nodes.
+    /// Client connection options.
     #[command(flatten)]
     pub client: ClientArgs,
-    /// How long.
+    /// Duration and rounds.
     #[command(flatten)]
     pub pace: PaceArgs,
     /// Numbers of clients; each number gives a row.
@@ -168,10 +168,11 @@ pub struct CommitArgs {
     /// when a request was due. By default each client waits for its response.
     #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: Option<f64>,
-    /// Let the nodes process announcements too, which takes a second commit for each. By default they only record them.
+    /// Also process each pre-arrival notice, which takes a second commit. By default the nodes only record it.
     #[arg(long)]
     pub actors: bool,
-    /// Name two parties in each announcement, which the nodes write to the personal data store before the commit.
+    /// Include two parties in each pre-arrival notice. The nodes write them to the personal data store before the
+    /// commit.
     #[arg(long)]
     pub parties: bool,
     /// Also measure plain gRPC between two processes, as an upper limit.
@@ -182,13 +183,13 @@ pub struct CommitArgs {
 /// `portcullis bench stream`.
 #[derive(Debug, Clone, Args)]
 pub struct StreamArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// What is measured beside it.
+    /// The system to compare with.
     #[command(flatten)]
     pub other: ComparisonArgs,
-    /// How long.
+    /// Duration and rounds.
     #[command(flatten)]
     pub pace: PaceArgs,
     /// Batches in flight at once.
@@ -200,7 +201,7 @@ pub struct StreamArgs {
     /// Streams, each on its own connection; they share the window.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=64))]
     pub streams: u32,
-    /// Let the nodes process announcements too, which takes a second commit for each.
+    /// Also process each pre-arrival notice, which takes a second commit.
     #[arg(long)]
     pub actors: bool,
     /// Also measure plain gRPC between two processes, as an upper limit.
@@ -208,7 +209,7 @@ pub struct StreamArgs {
     pub ceilings: bool,
 }
 
-/// What a read must reflect.
+/// The consistency level of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ReadConsistency {
     /// The state of the responding node, which may be stale.
@@ -220,7 +221,7 @@ pub enum ReadConsistency {
 }
 
 impl ReadConsistency {
-    /// The word for it.
+    /// Returns the name used on the command line.
     pub fn word(self) -> &'static str {
         match self {
             Self::Local => "local",
@@ -233,13 +234,13 @@ impl ReadConsistency {
 /// `portcullis bench read`.
 #[derive(Debug, Clone, Args)]
 pub struct ReadArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// What is measured beside it.
+    /// The system to compare with.
     #[command(flatten)]
     pub other: ComparisonArgs,
-    /// How long.
+    /// Duration and rounds.
     #[command(flatten)]
     pub pace: PaceArgs,
     /// Consistency levels; each gives a row for the leader and one for a follower.
@@ -255,22 +256,22 @@ pub struct ReadArgs {
     /// waits for its response.
     #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: Option<f64>,
-    /// Number of inspections to read from.
+    /// Number of cases to read from.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub known: u32,
 }
 
 /// `portcullis bench failover`.
 ///
-/// Measured is the time from the SIGKILL of the leader's process to the first acknowledged write whose answered try began
-/// after the kill; the request itself may be older. Writers repeat a request, under the same id and at the next node, when a
-/// try fails or is not answered in time. The killed node is started again and has to catch up before the next kill.
+/// Measures the time from sending SIGKILL to the leader until the first acknowledged write whose successful attempt
+/// started after the kill; the request itself may be older. When an attempt fails or times out, the client retries on
+/// the next node with the same request ID. The killed node is restarted and must catch up before the next kill.
 #[derive(Debug, Clone, Args)]
 pub struct FailoverArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// What is measured beside it.
+    /// The system to compare with.
     #[command(flatten)]
     pub other: ComparisonArgs,
     /// Number of times to kill the leader.
@@ -294,10 +295,10 @@ pub struct FailoverArgs {
 /// `portcullis bench handover`.
 #[derive(Debug, Clone, Args)]
 pub struct HandoverArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// What is measured beside it.
+    /// The system to compare with.
     #[command(flatten)]
     pub other: ComparisonArgs,
     /// Number of leadership transfers.
@@ -311,7 +312,7 @@ pub struct HandoverArgs {
 /// `portcullis bench inspect`.
 #[derive(Debug, Clone, Args)]
 pub struct InspectArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
     /// Containers to announce per second.
@@ -320,7 +321,7 @@ pub struct InspectArgs {
     /// Seconds to measure.
     #[arg(long, default_value_t = 30.0, value_name = "S", value_parser = parse_seconds)]
     pub seconds: f64,
-    /// Kill a follower halfway, and compare the time from 10 s after that with the time before.
+    /// Kill a follower halfway, and compare the results before and after, skipping the first 10 s after the kill.
     #[arg(long)]
     pub node_down: bool,
     /// Number of lanes with simulated devices.
@@ -337,7 +338,7 @@ pub struct InspectArgs {
 /// `portcullis bench document`.
 #[derive(Debug, Clone, Args)]
 pub struct DocumentBenchArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
     /// The document to send; by default a generated vessel, in three runs: as a stowage plan with a list, as CUSCAR, and as ASYCUDA XML.
@@ -346,7 +347,7 @@ pub struct DocumentBenchArgs {
     /// Containers in the generated documents.
     #[arg(long, default_value_t = 10_000, conflicts_with = "file", value_parser = clap::value_parser!(u32).range(1..=250_000))]
     pub containers: u32,
-    /// Containers per second that pass the lanes meanwhile.
+    /// Background lane traffic, in containers per second.
     #[arg(long, default_value_t = 4.0, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: f64,
 }
@@ -362,7 +363,8 @@ pub struct ScanBenchArgs {
     /// Scans in the backlog.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
     pub(crate) scans: u32,
-    /// Measure a gateway beside an archive instead, on one node: idle polls, a new scan, and the alarms for outages.
+    /// Instead, measure a gateway that watches an archive of old files, on one node: idle polls, a new scan, and outage
+    /// alarms.
     #[arg(long, value_enum, value_name = "LAYOUT", conflicts_with_all = ["scans", "nodes", "set"])]
     pub(crate) archive: Option<ArchiveLayout>,
     /// Files in the archive.
@@ -435,10 +437,10 @@ pub struct StandbyBenchArgs {
 /// `portcullis bench restart`.
 #[derive(Debug, Clone, Args)]
 pub struct RestartArgs {
-    /// Where it runs.
+    /// Cluster options.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// Number of closed inspections in the history.
+    /// Number of closed cases in the history.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
     pub closed: u64,
     /// Give up after this many seconds.
@@ -449,7 +451,7 @@ pub struct RestartArgs {
 /// `portcullis bench search`.
 #[derive(Debug, Clone, Args)]
 pub struct SearchBenchArgs {
-    /// Number of closed inspections in the history.
+    /// Number of closed cases in the history.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=20_000_000))]
     pub closed: u64,
     /// CSV file with the columns hscode and description to draw goods from; by default a few built-in ones.
@@ -466,7 +468,7 @@ pub struct SearchBenchArgs {
 /// `portcullis bench audit`.
 #[derive(Debug, Clone, Args)]
 pub struct AuditBenchArgs {
-    /// Number of inspections in the log.
+    /// Number of cases in the log.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
     pub inspections: u64,
     /// How the port selects containers.
@@ -491,7 +493,7 @@ pub enum BenchSelection {
 /// `portcullis bench report`.
 #[derive(Debug, Clone, Args)]
 pub struct ReportBenchArgs {
-    /// Number of inspections in the month.
+    /// Number of cases in the month.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=2_000_000))]
     pub inspections: u64,
     /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
@@ -525,7 +527,7 @@ pub struct CeilingArgs {
     /// Directory for temporary files, kept afterwards; by default one that is removed.
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
-    /// How long.
+    /// Duration and rounds.
     #[command(flatten)]
     pub pace: PaceArgs,
     /// Numbers of clients; each number gives a row.

@@ -1,5 +1,5 @@
-//! `bench audit`: how fast `audit verify` checks a long log, and how much memory it needs. The ledger writes the log, and the
-//! verification runs in a process of its own.
+//! `bench audit`: measures the speed and memory use of `audit verify` on a long log. The ledger generates the log, and
+//! the verification runs in a separate process.
 
 use std::path::Path;
 use std::pin::pin;
@@ -30,9 +30,9 @@ use super::harness::{Harness, Interrupt};
 use super::visits::{Visits, apply, refused};
 use crate::args::{AuditBenchArgs, BenchSelection};
 
-/// Log time between two containers: about 1,000,000 in a month.
+/// Log time between containers, for about 1,000,000 containers per month.
 const CONTAINER_MS: u64 = 2_600;
-/// So many containers wait in the port, so that the verification holds open cases.
+/// Number of containers waiting in the port, so that the verifier has open cases in memory.
 const OPEN: usize = 5_000;
 const BUDGET_PPM: u32 = 50_000;
 const LANE: LaneId = LaneId(1);
@@ -46,11 +46,11 @@ struct Port {
 }
 
 struct Measured {
-    /// What `audit verify` printed.
+    /// The JSON output of `audit verify`.
     report: Value,
     elapsed: Duration,
     cpu_s: f64,
-    /// The peak of resident memory.
+    /// Peak resident memory.
     memory_mb: f64,
     pack_mb: u64,
 }
@@ -177,7 +177,7 @@ impl Port {
         Ok(())
     }
 
-    /// Takes an announced container to its departure.
+    /// Advances an announced container until it departs.
     fn lead_out(&mut self, equipment: &EquipmentId) -> anyhow::Result<()> {
         while let Some(case) = self.driver.ledger.open_inspection(equipment).cloned() {
             if self.driver.ledger.awaits_selection(&case) {
@@ -232,7 +232,7 @@ fn examination(inspection: InspectionNo) -> ExternalBody {
 }
 
 async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measured> {
-    let mut process = Process::new(std::env::current_exe().context("finding this program")?);
+    let mut process = Process::new(std::env::current_exe().context("locating the portcullis binary")?);
     process.args(["audit", "verify", "-o", "json", "--key", key]).arg(pack);
     process.stdout(Stdio::piped()).kill_on_drop(true);
     let begun = Instant::now();
@@ -262,7 +262,7 @@ async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measured> {
     })
 }
 
-/// Microseconds to verify one proof, which no audit of a draw can do without.
+/// Measures the time to verify one draw proof, in microseconds. This is a lower bound on the cost of auditing a draw.
 fn proof_us() -> f64 {
     const ROUNDS: u32 = 500;
     let secret = SecretKey([1; 32]);

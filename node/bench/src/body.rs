@@ -1,4 +1,5 @@
-//! Request bodies that are encoded once: what differs from one to the next has a fixed width and is written over.
+//! Pre-encoded request bodies. The fields that vary between requests are fixed-width placeholders, overwritten in
+//! place.
 
 use bytes::Bytes;
 use portcullis_domain::equipment::Iso6346;
@@ -7,33 +8,32 @@ use prost::Message;
 
 use super::etcd::pb::PutRequest;
 
-/// Bytes of what one write carries: the encoded manifest of an announcement, the value of a put.
+/// Payload size of one write: the encoded manifest of an announcement, or the value of an etcd put.
 pub(super) const PAYLOAD: usize = 256;
-/// Stands for a container id of ISO 6346. No other part of a body has such letters.
+/// Replaced by an ISO 6346 container number. This sequence occurs nowhere else in a body.
 const CONTAINER: &str = "@@@@@@@@@@@";
-/// Stands for a number in decimal digits.
+/// Replaced by the request number, in decimal.
 const NUMBER: &str = "############";
-/// Serial numbers to one owner's code.
 const SERIALS: u64 = 1_000_000;
-/// Owner's codes: three letters.
+/// Number of three-letter owner codes.
 const OWNERS: u64 = 26 * 26 * 26;
 
-/// Whose containers and requests these are: drawn at random, so that two runs against one cluster do not meet.
+/// A namespace for container numbers and request IDs. It is random, so that two runs against the same cluster do not
+/// collide.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Series(u32);
 
 impl Series {
-    /// A series of its own.
     pub(super) fn random() -> Self {
         Self(rand::random())
     }
 
-    /// The name under which the requests are sent.
+    /// Returns the source name for the requests of this series.
     pub(super) fn source(self) -> String {
         format!("bench-{:08x}", self.0)
     }
 
-    /// The container of the request of this number, with its check digit; different for the first 17 thousand million.
+    /// Returns the container number, with check digit, for request `number`. Unique for the first 17 billion requests.
     pub(super) fn container(self, number: u64) -> [u8; CONTAINER.len()] {
         let mut id = *b"AAAU0000000";
         let mut owner = (u64::from(self.0) + number / SERIALS) % OWNERS;
@@ -50,7 +50,7 @@ impl Series {
         id
     }
 
-    /// An announcement with a manifest of 256 bytes.
+    /// Returns an announcement template with a 256-byte manifest.
     pub(super) fn announce(self) -> pb::AnnounceRequest {
         pb::AnnounceRequest {
             context: Some(pb::RequestContext {
@@ -67,7 +67,7 @@ impl Series {
         }
     }
 
-    /// The same with an importer and an exporter.
+    /// Like `announce`, but adds an importer and an exporter.
     pub(super) fn announce_with_parties(self) -> pb::AnnounceRequest {
         let party = |role: pb::PartyRole, name: &str| pb::Party {
             role: role.into(),
@@ -85,12 +85,12 @@ impl Series {
         request
     }
 
-    /// The request id of the request of this number.
+    /// Formats a request number as a fixed-width request ID.
     pub(super) fn request_id(number: u64) -> String {
         format!("{number:0width$}", width = NUMBER.len())
     }
 
-    /// A put of 256 bytes under a key of its own.
+    /// Returns an etcd put template with a 256-byte value and a per-request key.
     pub(super) fn put(self) -> PutRequest {
         PutRequest {
             key: self.key(NUMBER).into(),
@@ -98,13 +98,13 @@ impl Series {
         }
     }
 
-    /// The key of a put.
+    /// Returns the etcd key for a request number.
     pub(super) fn key(self, number: &str) -> String {
         format!("{}/{number}", self.source())
     }
 }
 
-/// A manifest whose encoding has exactly [`PAYLOAD`] bytes.
+/// Returns a manifest that encodes to exactly [`PAYLOAD_BYTES`] bytes.
 fn manifest() -> pb::Manifest {
     let mut manifest = pb::Manifest {
         document: Some(pb::Document {
@@ -132,7 +132,7 @@ fn manifest() -> pb::Manifest {
     manifest
 }
 
-/// An encoded message with the places to write over.
+/// An encoded message and the offsets of its placeholders.
 #[derive(Debug, Clone)]
 pub(super) struct Template {
     bytes: Vec<u8>,
@@ -142,7 +142,7 @@ pub(super) struct Template {
 }
 
 impl Template {
-    /// The message in bytes.
+    /// Encodes `message` and locates its placeholders.
     pub(super) fn new(message: &impl Message, series: Series) -> Self {
         let bytes = message.encode_to_vec();
         Self {
@@ -153,7 +153,7 @@ impl Template {
         }
     }
 
-    /// Writes the message of this number to the end of `to`.
+    /// Appends the message for request `number` to `out`.
     pub(super) fn append(&self, number: u64, to: &mut Vec<u8>) {
         let start = to.len();
         to.extend_from_slice(&self.bytes);
@@ -165,14 +165,14 @@ impl Template {
         }
     }
 
-    /// The message of this number.
+    /// Returns the message for request `number`.
     pub(super) fn body(&self, number: u64) -> Bytes {
         let mut body = Vec::with_capacity(self.bytes.len());
         self.append(number, &mut body);
         body.into()
     }
 
-    /// Bytes of each message.
+    /// Returns the size of each message, in bytes.
     pub(super) fn len(&self) -> usize {
         self.bytes.len()
     }

@@ -1,4 +1,5 @@
-//! `bench ceiling`: what gRPC alone reaches between two processes, and synced writes alone on the disk.
+//! `bench ceiling`: measures this machine's upper limits for plain gRPC between two processes and for synced disk
+//! writes.
 
 use std::cell::Cell;
 use std::net::SocketAddr;
@@ -37,10 +38,8 @@ mod pb {
     tonic::include_proto!("portcullis.bench.v1");
 }
 
-/// A server that is not there after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(10);
 
-/// Answers with what it is asked.
 struct Mirror;
 
 #[tonic::async_trait]
@@ -56,7 +55,7 @@ impl Echo for Mirror {
     }
 }
 
-/// Serves until standard input ends, as it does when the process that started this one is gone.
+/// Runs the echo server until standard input closes, which happens when the parent process exits.
 pub(super) async fn serve(listen: SocketAddr) -> anyhow::Result<()> {
     let listener = TcpListener::bind(listen)
         .await
@@ -80,7 +79,7 @@ pub(super) async fn serve(listen: SocketAddr) -> anyhow::Result<()> {
     }
 }
 
-/// Echo, by unary calls or over a stream.
+/// Generates echo requests for unary calls or a stream.
 struct Mirrored {
     sent: Cell<u64>,
     message: EchoMessage,
@@ -111,7 +110,7 @@ fn decoded(answer: Bytes) -> Result<EchoMessage, String> {
     if answer.body.len() == PAYLOAD {
         Ok(answer)
     } else {
-        Err("the echo is not what was sent".to_owned())
+        Err("the echo differs from the request".to_owned())
     }
 }
 
@@ -147,7 +146,7 @@ impl Exchange for Mirrored {
     }
 }
 
-/// Measures the ceilings alone.
+/// Runs `bench ceiling`.
 pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Result<Report> {
     harness.start_progress(2 * args.clients.len() as u64);
     let mut report = Report::new(harness.machine.clone());
@@ -157,10 +156,10 @@ pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Re
     Ok(report)
 }
 
-/// Two rows for each number of clients: unary calls, and one stream with as many messages in flight.
+/// Measures two rows per client count: unary calls, and a single stream with that many messages in flight.
 ///
 /// # Errors
-/// When the server does not come up.
+/// Fails if the echo server does not start.
 pub(super) async fn rows(
     harness: &Harness,
     clients: &[u32],

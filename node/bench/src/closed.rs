@@ -1,5 +1,5 @@
-//! A port's past, made without a port: the domain's own ledger is led through whole inspections, from the announcement to the
-//! departure, as honest actors would lead it.
+//! Generates a history of closed inspections without a cluster. Drives the real ledger from announcement to departure
+//! with the commands that the actors would send.
 
 use anyhow::bail;
 use portcullis_domain::command::{ActorBody, CommandBody, ExternalBody};
@@ -13,35 +13,34 @@ use portcullis_driver::LedgerDriver;
 
 use super::visits::{Visits, apply, refused};
 
-/// Milliseconds between two commands, eight for each container: the pace of the busiest port, a container a second. It decides
-/// how many answers are still kept, because that goes by time.
+/// Log time between commands. With eight commands per container, this matches the busiest port's rate of one container
+/// per second. It determines how many responses the ledger still caches, because they expire by age.
 const STEP_MS: u64 = 125;
-/// An inspection that needs more commands goes in a circle.
+/// An inspection that needs more commands is stuck in a loop.
 const STEPS_MOST: u32 = 24;
-/// The lane that everything goes through.
+/// All containers use this lane.
 const LANE: LaneId = LaneId(1);
 
-/// What a container carries, where not all carry the same.
+/// Overrides the default cargo of a container.
 pub(super) struct Cargo {
     pub(super) goods: Vec<GoodsItem>,
-    /// An officer seizes it.
+    /// Whether an officer seizes the container.
     pub(super) seized: bool,
 }
 
-/// A ledger that is being written.
 pub(super) struct Past {
     driver: LedgerDriver,
     visits: Visits,
 }
 
 impl Past {
-    /// A cluster just founded, with one lane; its present is at `now`.
+    /// Bootstraps a ledger with one lane, for a history that ends no later than `now`.
     pub(super) fn found(cluster: ClusterId, now: Timestamp, inspections: u64) -> anyhow::Result<Self> {
-        // So that all of it is over by now.
+        // Start early enough for every inspection to finish before `now`.
         let long = inspections * u64::from(STEPS_MOST) * STEP_MS;
         let mut past = Self {
             driver: LedgerDriver::streaming(Timestamp(now.0.saturating_sub(long)), STEP_MS),
-            // Nobody keeps them: the past is a log alone.
+            // Dummy readings suffice, because only the log is stored.
             visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
         };
         past.driver
@@ -53,7 +52,7 @@ impl Past {
         Ok(past)
     }
 
-    /// Leads one container from its announcement to its departure, and gives the leaves that were written since the last call.
+    /// Drives one container from announcement to departure, and returns the leaves written since the last call.
     pub(super) fn inspection(&mut self, number: u64, cargo: Option<Cargo>) -> anyhow::Result<Vec<Vec<u8>>> {
         let equipment = self.visits.container(number)?;
         let (announcement, seized) = match cargo {
@@ -84,20 +83,19 @@ impl Past {
                 && let CommandBody::Actor(actor) = &mut command
                 && let ActorBody::RecordEvidence { evidence, .. } = &mut actor.body
             {
-                // Missing evidence brings it before an officer.
+                // Missing evidence forces a review by an officer.
                 evidence.remove(0);
             }
             apply(&mut self.driver, command)?;
         }
-        bail!("{equipment} does not leave the port")
+        bail!("{equipment} did not depart within the command limit")
     }
 
-    /// The ledger after all of it.
     pub(super) fn ledger(&self) -> &Ledger {
         &self.driver.ledger
     }
 
-    /// The leaves that no call has given yet.
+    /// Takes the leaves that have not been returned yet.
     pub(super) fn leaves(&mut self) -> Vec<Vec<u8>> {
         self.driver.take_leaves()
     }

@@ -1,4 +1,4 @@
-//! `bench commit`: announcements, one a call.
+//! `bench commit`: measures writes with one announcement per unary call.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -20,7 +20,7 @@ use super::stages;
 use super::system::{Kind, System};
 use crate::args::{ClientArgs, CommitArgs, PaceArgs};
 
-/// One write of its own, by a unary call.
+/// Generates unique write requests for unary calls.
 pub(super) struct Write {
     kind: Kind,
     pub(super) series: Series,
@@ -29,12 +29,12 @@ pub(super) struct Write {
 }
 
 impl Write {
-    /// Writes of a series of their own.
+    /// Creates a workload with a new random series.
     pub(super) fn new(kind: Kind) -> Self {
         Self::with_parties(kind, false)
     }
 
-    /// The same, if `parties` is set with an importer and an exporter in each announcement.
+    /// Like `new`, but adds an importer and an exporter to each announcement if `parties` is set.
     fn with_parties(kind: Kind, parties: bool) -> Self {
         let series = Series::random();
         Self {
@@ -49,7 +49,7 @@ impl Write {
         }
     }
 
-    /// The next request with its number.
+    /// Returns the next request and its number.
     pub(super) fn numbered(&self) -> (u64, Bytes) {
         (self.next.get(), self.next())
     }
@@ -80,23 +80,23 @@ impl Operation for Write {
                 let revision = answer.header.map_or(0, |header| header.revision);
                 (revision > 0)
                     .then_some(())
-                    .ok_or_else(|| "a put without a revision".to_owned())
+                    .ok_or_else(|| "the put response has no revision".to_owned())
             }
         }
     }
 }
 
-/// Whether an announcement was written to the log, and not known before.
+/// Checks that the announcement was new and was written to the log.
 pub(super) fn is_new(answer: &pb::AnnounceResponse) -> Result<(), String> {
     let written = answer.applied.as_ref().is_some_and(|applied| applied.entry.is_some());
     match (answer.known, written) {
         (false, true) => Ok(()),
-        (true, _) => Err("the container was known before".to_owned()),
+        (true, _) => Err("the container was already announced".to_owned()),
         (false, false) => Err("nothing was written to the log".to_owned()),
     }
 }
 
-/// Measures.
+/// Runs `bench commit`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &CommitArgs) -> anyhow::Result<Report> {
     harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.systems());
     harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
@@ -130,7 +130,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Co
     Ok(report)
 }
 
-/// One part of a row, of unary writes.
+/// Measures one round of unary writes.
 pub(super) async fn part(
     system: &mut System,
     clients: u32,

@@ -1,11 +1,12 @@
-//! Processor time, memory and disk writes of processes, as the kernel counts them.
+//! Reads the CPU time, memory use and disk writes of processes from `/proc`.
 
 use std::time::Duration;
 
-/// What a process has used so far, all threads, user and system; in steps of the kernel's tick, usually 10 ms.
+/// Returns the user and system CPU time of all threads of a process. The resolution is one kernel tick, usually 10 ms.
 pub(super) fn used(pid: u32) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name, in parentheses, may hold anything; what follows are numbers. proc_pid_stat(5): fields 14 and 15.
+    // Skip the parenthesized command name, which may contain any character. Then read fields 14 and 15 of
+    // proc_pid_stat(5).
     let (_, numbers) = stat.rsplit_once(')')?;
     let mut numbers = numbers.split_ascii_whitespace().skip(11);
     let ticks: u64 = numbers.next()?.parse::<u64>().ok()? + numbers.next()?.parse::<u64>().ok()?;
@@ -13,22 +14,22 @@ pub(super) fn used(pid: u32) -> Option<Duration> {
     Some(Duration::from_secs_f64(ticks as f64 / per_second as f64))
 }
 
-/// What this process has used so far.
+/// Returns the CPU time of this process.
 pub(super) fn own() -> Option<Duration> {
     used(std::process::id())
 }
 
-/// The most memory that a process has had in RAM so far, 10^6 bytes.
+/// Returns the peak resident memory of a process, in MB (10^6 bytes).
 pub(super) fn peak_resident_mb(pid: u32) -> Option<f64> {
     memory_mb(pid, "VmHWM:")
 }
 
-/// The memory that a process has in RAM now, 10^6 bytes.
+/// Returns the current resident memory of a process, in MB (10^6 bytes).
 pub(super) fn resident_mb(pid: u32) -> Option<f64> {
     memory_mb(pid, "VmRSS:")
 }
 
-/// The bytes that a process has sent to storage so far. Writes to a file system in memory do not count.
+/// Returns the number of bytes a process has written to storage, excluding in-memory file systems.
 pub(super) fn written_bytes(pid: u32) -> Option<f64> {
     field(pid, "io", "write_bytes:")
 }
@@ -52,7 +53,7 @@ mod tests {
         let before = own().unwrap();
         let until = std::time::Instant::now() + Duration::from_secs(20);
         while own().unwrap() <= before {
-            assert!(std::time::Instant::now() < until, "a process that works uses time");
+            assert!(std::time::Instant::now() < until, "CPU time did not increase");
         }
     }
 }

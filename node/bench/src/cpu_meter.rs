@@ -1,4 +1,4 @@
-//! The processor time of one round of a measurement.
+//! Measures the CPU time used during one benchmark round.
 
 use std::time::Duration;
 
@@ -6,19 +6,19 @@ use super::cpu::own;
 use super::report::Round;
 use super::tally::Tally;
 
-/// Processor time before a part of a measurement.
+/// The CPU time of the servers and of the load generator at the start of a round.
 pub(super) struct CpuMeter {
     servers: Option<Duration>,
     load: Option<Duration>,
 }
 
 impl CpuMeter {
-    /// Begins, with what the servers have used so far.
+    /// Starts measuring. `servers` is the servers' CPU time so far.
     pub(super) fn start(servers: Option<Duration>) -> Self {
         Self { servers, load: own() }
     }
 
-    /// The part, with the processor time for each of `commands`, warming up included on both sides of the division.
+    /// Returns the round's result with the CPU time per command. Both the CPU time and `commands` include the warm-up.
     pub(super) fn part(self, tally: Tally, commands: u64, servers: Option<Duration>) -> Round {
         let each = |before: Option<Duration>, after: Option<Duration>| {
             Some(after?.checked_sub(before?)?.as_secs_f64() * 1e6 / commands.max(1) as f64)

@@ -1,4 +1,4 @@
-//! What the disk does by itself: small synced writes, as every commit needs at least one.
+//! Measures the raw latency of small synced disk writes. Every commit needs at least one such write.
 
 use std::io;
 use std::os::unix::fs::FileExt;
@@ -10,34 +10,32 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use hdrhistogram::Histogram;
 
-/// Bytes of a write.
 const WRITE: usize = 4096;
-/// Writes to the file, which is as long as they need.
+/// The test file is preallocated for this many writes.
 const WRITES: usize = 512;
-/// No more writes after this time.
 const LONGEST: Duration = Duration::from_secs(1);
-/// Rest between the writes of a [`Watch`], so that it is no load.
+/// Pause between the writes of a [`DiskProbe`], so that it adds negligible load.
 const REST: Duration = Duration::from_millis(5);
 
-/// How long writes of 4 KiB with fdatasync took.
+/// Latency of a 4 KiB write followed by fdatasync.
 pub(super) struct SyncedWrites {
     pub(super) p50_us: u64,
     pub(super) p99_us: u64,
 }
 
 impl SyncedWrites {
-    /// Writes into a preallocated file in `dir`, one after the other, for at most a second; removes the file.
+    /// Writes sequentially to a preallocated file in `dir` for at most one second, then removes the file.
     ///
     /// # Errors
-    /// When the directory cannot be written to.
+    /// Fails if the directory is not writable.
     pub(super) fn measure(dir: &Path) -> anyhow::Result<Self> {
         let whole = || -> std::io::Result<Self> {
-            // With a name: of a file without one, file systems need not keep anything.
+            // Use a named file, because file systems need not persist an unlinked one.
             let named = tempfile::NamedTempFile::new_in(dir)?;
             let file = named.as_file();
             file.write_all_at(&vec![0; WRITE * WRITES], 0)?;
             file.sync_all()?;
-            let mut took = Histogram::<u64>::new(3).unwrap_or_else(|_| unreachable!("three digits are allowed"));
+            let mut took = Histogram::<u64>::new(3).unwrap_or_else(|_| unreachable!("precision 3 is valid"));
             let begin = Instant::now();
             for index in 0..WRITES {
                 let before = Instant::now();
@@ -61,18 +59,18 @@ impl SyncedWrites {
     }
 }
 
-/// Writes to the disk now and then while something else is measured there: nobody's commit is faster than the disk just then.
+/// Samples disk latency in the background during a benchmark. It is a lower bound on commit latency at that moment.
 pub(super) struct Watch {
-    /// Dropped to end it.
+    /// Dropping this sender stops the thread.
     _going: mpsc::Sender<()>,
     longest: JoinHandle<io::Result<Duration>>,
 }
 
 impl Watch {
-    /// Begins, in a file of its own in `dir`.
+    /// Starts probing with a temporary file in `dir`.
     ///
     /// # Errors
-    /// When the directory cannot be written to.
+    /// Fails if the directory is not writable.
     pub(super) fn start(dir: &Path) -> anyhow::Result<Self> {
         let begin = || -> io::Result<_> {
             let named = tempfile::NamedTempFile::new_in(dir)?;
@@ -95,17 +93,17 @@ impl Watch {
         Ok(Self { _going: going, longest })
     }
 
-    /// Ends, and says how long the longest write with its fdatasync took.
+    /// Stops probing and returns the latency of the slowest write, including its fdatasync.
     ///
     /// # Errors
-    /// When a write failed.
+    /// Fails if a write failed.
     pub(super) fn longest(self) -> anyhow::Result<Duration> {
         let Self { _going: going, longest } = self;
         drop(going);
         let longest = longest
             .join()
-            .map_err(|_| anyhow::anyhow!("the thread that watched the disk panicked"))?;
-        longest.context("watching the disk")
+            .map_err(|_| anyhow::anyhow!("the disk probe thread panicked"))?;
+        longest.context("probing the disk")
     }
 }
 

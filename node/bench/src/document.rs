@@ -1,7 +1,7 @@
-//! `bench document`: the time from sending a vessel's stowage plan and manifest until its last container is selected, and what that
-//! costs the lanes.
+//! `bench document`: measures the time from sending a vessel's stowage plan and manifest until its last container is
+//! selected, and the effect on lane latency.
 //!
-//! All times but the call's are read from the decision log, so a slow event stream does not count.
+//! Except for the RPC duration, times come from decision log timestamps, so a slow event stream does not affect them.
 
 mod manifests;
 
@@ -39,13 +39,13 @@ use super::system::{Kind, System};
 use crate::args::DocumentBenchArgs;
 
 const LANES: u32 = 8;
-/// Passes that are measured before the document is sent.
+/// Number of passes measured before the document is sent.
 const ANCHOR_PASSES: usize = 12;
-/// The longest wait for the call, and for the next event.
+/// Timeout for each RPC and each wait for events.
 const WITHIN: Duration = Duration::from_secs(120);
-/// The lanes have traffic for this long.
+/// Duration of the background lane traffic, in seconds.
 const TRAFFIC_S: f64 = 600.0;
-/// The vessel's containers are still on board: no lane calls them up.
+/// Far in the future, so that no lane calls up the vessel's containers.
 const ARRIVES_IN_MS: u64 = 365 * 24 * 3600 * 1000;
 /// Generated documents are screened against a generated watch list: 50,000 entries for 10,000 containers.
 const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
@@ -57,19 +57,19 @@ struct Measured {
     containers: usize,
     /// Entries of the watch list that every party is screened against.
     list_entries: u32,
-    /// Until the response to the last file.
+    /// Time until the response to the last file.
     call_s: f64,
-    /// Until the last container is selected.
+    /// Time until the last container is selected.
     selected_s: f64,
-    /// Processor time of all nodes meanwhile, lanes included.
+    /// CPU time of all nodes during `selected_s`, including lane work.
     server_cpu_s: Option<f64>,
-    /// Sending the same files again.
+    /// Time to resend the same files.
     repeat_s: f64,
     lanes_before: Passes,
     lanes_during: Passes,
 }
 
-/// From the start of a pass to its conclusion.
+/// Latency from the start of a pass to its conclusion.
 #[derive(Debug, Default, Serialize)]
 struct Passes {
     count: usize,
@@ -77,7 +77,7 @@ struct Passes {
     max_ms: f64,
 }
 
-/// Port times of the log, by inspection.
+/// Log timestamps on the port's clock, in milliseconds. The maps are keyed by inspection number.
 #[derive(Default)]
 struct Timings {
     started: BTreeMap<u64, u64>,
@@ -109,7 +109,7 @@ impl Timings {
         Ok(())
     }
 
-    /// The passes that ended in this period.
+    /// Summarizes the passes that ended in `period`.
     fn passes(&self, period: std::ops::RangeInclusive<u64>, speed: f64) -> Passes {
         let within = self.passes.iter().filter(|(ended, _)| period.contains(ended));
         let mut took: Vec<f64> = within.map(|(_, ms)| (*ms as f64 / speed).round()).collect();
@@ -152,7 +152,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     };
     let (mut results, mut machine) = (Vec::new(), None);
     for (format, files) in runs {
-        // Each run has a new cluster. Later ones get a directory inside that of the first.
+        // Each run uses a new cluster. Later runs use subdirectories of the first run's directory.
         let dir = args.bed.dir.as_ref().map(|dir| {
             if results.is_empty() {
                 dir.clone()
@@ -269,7 +269,7 @@ async fn measure(
     let traffic = tokio::task::spawn_local(announce_all(Arc::clone(&port), Instant::now(), args.rate));
     let (mut timings, deadline) = (Timings::default(), Instant::now() + WITHIN);
     while timings.passes.len() < ANCHOR_PASSES {
-        ensure!(Instant::now() < deadline, "the lanes conclude no containers");
+        ensure!(Instant::now() < deadline, "timed out waiting for the baseline passes");
         timings.next(&mut events).await?;
     }
 
@@ -323,7 +323,7 @@ async fn measure(
     let mut again = again.iter().filter_map(|response| response.counts);
     ensure!(
         again.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
-        "sending the document again changed something"
+        "resending the document was not idempotent"
     );
     Ok(Measured {
         format,
@@ -339,7 +339,8 @@ async fn measure(
     })
 }
 
-/// A 5 % budget with the shipped manifest models. Every container passes a radiation portal, which keeps the lanes busy.
+/// Activates a policy with a 5 % scan budget and the shipped manifest models. Every container passes a radiation
+/// portal, which keeps the lanes busy.
 pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
     for model in shipped_models() {
         nodes.add_model(model).await.context("adding a model")?;
@@ -380,14 +381,15 @@ pub(super) async fn import_list(
     let is_ready = |list: &pb::Watchlist| list.state() == pb::WatchlistState::Ready;
     for channel in addresses.iter().map(channel) {
         while !(call(&channel, &request, CALL_WITHIN).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
-            ensure!(Instant::now() < deadline, "a node does not load the watch list");
+            ensure!(Instant::now() < deadline, "a node did not load the watch list in time");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }
     Ok(())
 }
 
-/// An invented company name. Names share syllables and trade words, so that screening has candidates to compare.
+/// Generates a fictitious company name. Names share syllables and suffixes, so that screening has candidates to
+/// compare.
 pub(super) fn company(number: u32) -> String {
     const SYLLABLES: [&str; 32] = [
         "al", "bren", "cor", "dun", "el", "fen", "gra", "hal", "is", "jor", "kes", "lo", "mar", "nor", "os", "pel",
@@ -395,18 +397,18 @@ pub(super) fn company(number: u32) -> String {
         "bo",
     ];
     const TRADES: [&str; 4] = ["Trading Ltd", "Shipping LLC", "Industries SA", "Logistics GmbH"];
-    // An odd factor permutes the numbers, so that neighbours differ in every syllable.
+    // Multiplying by an odd constant is a permutation, and gives consecutive numbers different syllables.
     let bits = number.wrapping_mul(0x9E37_79B1);
     let [a, b, c, d, e, f] = [0, 5, 10, 15, 20, 25].map(|shift| SYLLABLES[(bits >> shift) as usize % SYLLABLES.len()]);
     format!("{a}{b}{c} {d}{e}{f} {}", TRADES[(bits >> 30) as usize])
 }
 
-/// A stowage plan of laden containers.
+/// Generates a stowage plan of laden containers.
 fn generated_plan(containers: u32) -> String {
     let mut plan = "UNB+UNOA:2+BENCH+PORT+260301:1200+1'UNH+1+BAPLIE:D:95B:UN:SMDG22'BGM++PLAN+9'".to_owned();
     for number in 0..containers {
         let mass = 12_000 + number % 14_000;
-        // Without a check digit, so that the simulated traffic has none of these numbers.
+        // Omit the check digit, so that these numbers cannot collide with the simulated traffic.
         let _ = write!(
             plan,
             "LOC+147+{number:07}'MEA+WT++KGM:{mass}'EQD+CN+BNCU{number:06}+45G1+++5'"
@@ -416,8 +418,9 @@ fn generated_plan(containers: u32) -> String {
     plan
 }
 
-/// A manifest for the laden containers that a file only plans, without which they are never selected. Each has goods and two parties,
-/// and one importer has every fourth container. None if the file has no such container.
+/// Generates a manifest for the laden containers that the file lists without declaring their goods, which would
+/// otherwise never be selected. Each container gets goods and two parties, and every fourth has the same importer.
+/// Returns `None` if there are no such containers.
 fn manifest_for(content: &[u8]) -> Option<String> {
     let read = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
     let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());
@@ -433,7 +436,7 @@ fn manifest_for(content: &[u8]) -> Option<String> {
     for (number, (container, plan)) in planned.iter().enumerate() {
         let (goods, code) = GOODS[number % GOODS.len()];
         let [importer, exporter] = traders(number);
-        // It repeats the plan's mass and dangerous goods, because a contradiction leads to review.
+        // Copy the plan's mass and dangerous goods, because a mismatch triggers a review.
         let mut dangerous: Vec<String> = plan
             .goods
             .iter()

@@ -1,4 +1,4 @@
-//! etcd as real processes on loopback, measured beside ours.
+//! Runs an etcd cluster as local processes, for comparison with Portcullis.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -11,21 +11,19 @@ use portcullis_client::loopback::addresses;
 use portcullis_local::process::Server;
 use tokio::time::Instant;
 
-/// The part of etcd's API that is used.
+/// The subset of etcd's API that the benchmark uses.
 #[allow(missing_docs, unreachable_pub, clippy::all, clippy::pedantic)]
 pub(super) mod pb {
     tonic::include_proto!("etcdserverpb");
 }
 
-/// A cluster that is not ready after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(30);
-/// Longest time of a status call.
 const CALL_WITHIN: Duration = Duration::from_secs(1);
 
-/// Finds the program.
+/// Locates the etcd binary, searching `PATH` for a bare name.
 ///
 /// # Errors
-/// Says how to install it.
+/// Fails with installation instructions if the binary is not found.
 pub(super) fn find(program: &Path) -> anyhow::Result<PathBuf> {
     let found = if program.components().count() > 1 {
         program.is_file().then(|| program.to_owned())
@@ -44,7 +42,7 @@ pub(super) fn find(program: &Path) -> anyhow::Result<PathBuf> {
     })
 }
 
-/// Lays out a cluster in `dir`, with etcd's own defaults but for what `flags` say.
+/// Configures a cluster in `dir` without starting it. `flags` override etcd's defaults.
 pub(super) fn lay_out(
     dir: &Path,
     program: &Path,
@@ -73,7 +71,7 @@ pub(super) fn lay_out(
             ("--initial-advertise-peer-urls", peer),
             ("--initial-cluster", cluster.join(",")),
             ("--initial-cluster-state", "new".to_owned()),
-            // The same for all members, and of no other cluster.
+            // Shared by all members and unique to this cluster.
             ("--initial-cluster-token", format!("bench-{}", all[&1])),
         ];
         for (option, value) in options {
@@ -87,7 +85,7 @@ pub(super) fn lay_out(
     Ok(servers)
 }
 
-/// Waits until all members know the same leader, and returns its number.
+/// Waits until all members agree on a leader, and returns the leader's server ID.
 pub(super) async fn ready(servers: &mut BTreeMap<u64, Server>) -> anyhow::Result<u64> {
     let deadline = Instant::now() + READY_WITHIN;
     loop {
@@ -120,14 +118,14 @@ pub(super) async fn ready(servers: &mut BTreeMap<u64, Server>) -> anyhow::Result
     }
 }
 
-/// What a member says about itself, if it answers.
+/// Returns a member's status, or `None` if it does not respond.
 pub(super) async fn status(address: &str) -> Option<pb::StatusResponse> {
     let mut client = MaintenanceClient::new(super::grpc::connect(address).ok()?);
     let call = client.status(pb::StatusRequest {});
     Some(tokio::time::timeout(CALL_WITHIN, call).await.ok()?.ok()?.into_inner())
 }
 
-/// Whether all members have the same content, by etcd's own hash of it.
+/// Returns whether all members report the same hash of their key-value store.
 pub(super) async fn replicas_agree(addresses: impl Iterator<Item = &String>) -> anyhow::Result<bool> {
     let mut hashes = Vec::new();
     let mut revision = 0;
@@ -136,10 +134,10 @@ pub(super) async fn replicas_agree(addresses: impl Iterator<Item = &String>) -> 
         let answer = client
             .hash_kv(pb::HashKvRequest { revision })
             .await
-            .map_err(|status| anyhow::anyhow!("asking etcd for its hash: {status}"))?
+            .map_err(|status| anyhow::anyhow!("requesting etcd's hash: {status}"))?
             .into_inner();
         if revision == 0 {
-            // All at the revision of the first.
+            // Hash the remaining members at the first member's revision.
             revision = answer.header.map_or(0, |header| header.revision);
         }
         hashes.push(answer.hash);

@@ -1,5 +1,5 @@
-//! `bench failover`: the leader is killed under load, again and again. How long until a write is acknowledged, and was any
-//! acknowledged write lost.
+//! `bench failover`: repeatedly kills the leader under load, measures the time until the next acknowledged write, and
+//! checks that no acknowledged write is lost.
 
 use std::time::Duration;
 
@@ -16,12 +16,12 @@ use super::system::{Kind, System};
 use super::writers::{Manner, Writers};
 use crate::args::FailoverArgs;
 
-/// A cluster that acknowledges nothing for so long after a kill has failed.
+/// Maximum wait for an acknowledged write after a kill.
 const RECOVERS_WITHIN: Duration = Duration::from_secs(30);
-/// How long writers may take to finish what they have in hand.
+/// Maximum wait for the writers to finish their in-flight requests.
 const FINISH_WITHIN: Duration = Duration::from_secs(20);
 
-/// Measures.
+/// Runs `bench failover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
@@ -48,7 +48,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
     for at in 0..harness.systems.len() {
         rows.push(one_system(harness, at, args, manner).await?);
     }
-    // What the system beside ours loses is its own affair; it is in its row.
+    // Only Portcullis can fail the run. Violations by the other system just appear in its row.
     for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
         report.wrong.extend(row.wrong());
     }
@@ -56,7 +56,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
     Ok(report)
 }
 
-/// etcd's flags for our timing, as near as its rule lets: an election takes at least five heartbeats.
+/// Returns etcd flags that match the Portcullis Raft timing as closely as possible. etcd requires an election timeout
+/// of at least five heartbeats.
 fn same_timing(args: &FailoverArgs) -> anyhow::Result<Vec<String>> {
     let address = std::net::SocketAddr::from((std::net::Ipv4Addr::LOCALHOST, 1));
     let defaults = NodeConfig::with_defaults(portcullis_domain::id::NodeId(1), std::path::Path::new("data"), address)?;
@@ -94,17 +95,18 @@ async fn one_system(
     let (_, why) = writers.failed_tries();
     let written = writers.stop(FINISH_WITHIN).await;
     gaps.failed = written.given_up;
-    // Tries fail whenever a leader is killed; that is worth a word only if a request never succeeded.
+    // Failed attempts are expected after a kill, so report the error only if a request never succeeded.
     gaps.first_failure = why.filter(|_| gaps.failed > 0);
     acknowledged_writes::verify(system, &written, &mut gaps).await?;
     Ok(gaps)
 }
 
-/// Kills the leader and returns the time from the kill to the first answer to a try that began after it; then brings the node
-/// back and waits until it has caught up.
+/// Kills the leader and measures the time until an attempt started after the kill succeeds. Restarts the node and waits
+/// for it to catch up before returning.
 async fn one_kill(system: &mut System, writers: &Writers) -> anyhow::Result<Duration> {
     let leader = system.ready().await?;
-    // Everyone writes again, and the kill meets the writers and the timers of the nodes at any moment.
+    // Wait for writes to resume, then add jitter so that the kill is not in phase with the writers or the nodes'
+    // timers.
     let calm = writers.count();
     writers
         .wait(calm, RECOVERS_WITHIN, |new| (new.len() >= 20).then_some(()))

@@ -1,4 +1,4 @@
-//! Load over streams: so many requests in flight, the next one sent when an answer comes.
+//! A streaming load generator. It keeps a fixed number of requests in flight, sending a new request for each response.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,39 +15,39 @@ use tonic::transport::Channel;
 use super::grpc::stream;
 use super::tally::Tally;
 
-/// An answer that comes later than this after the end is given up.
+/// Maximum wait for outstanding responses after the run ends.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(15);
 
-/// What goes over a stream.
+/// Generates requests and checks responses for a streaming RPC.
 pub(super) trait Exchange {
-    /// The method.
+    /// Returns the gRPC method path.
     fn path(&self) -> PathAndQuery;
-    /// The next request, different from all before, to be answered under this number. It holds [`Self::batch`] commands.
+    /// Returns a new, unique request with [`Self::batch_size`] commands. The response must echo `number`.
     fn request(&self, number: u64) -> Bytes;
-    /// Commands in a request.
+    /// Returns the number of commands per request.
     fn batch(&self) -> u64;
-    /// The number of the request that is answered, and what went wrong with how many of its commands.
+    /// Returns the request number of a response and, if any commands failed, their count and an error message.
     ///
     /// # Errors
-    /// When it is no answer at all.
+    /// Fails if the response is malformed.
     fn answer(&self, answer: Bytes) -> Result<(u64, Option<(u64, String)>), String>;
 }
 
-/// Streams with a window, and for how long.
+/// The parameters of a streaming load.
 pub(super) struct Flow<'a> {
-    /// One stream on each.
+    /// Each connection carries one stream.
     pub(super) connections: &'a [Channel],
-    /// Requests in flight on all of them together.
+    /// Total number of requests in flight across all streams.
     pub(super) window: u32,
     pub(super) warm_up: Duration,
     pub(super) measured: Duration,
 }
 
 impl Flow<'_> {
-    /// Runs the flow to its end.
+    /// Runs the warm-up and the measurement.
     ///
     /// # Errors
-    /// When a stream breaks, or nothing was answered as it should be.
+    /// Fails if a stream breaks or no request succeeds.
     pub(super) async fn run(&self, exchange: Rc<dyn Exchange>) -> anyhow::Result<Tally> {
         let from = Instant::now() + self.warm_up;
         let until = from + self.measured;
@@ -76,11 +76,11 @@ async fn one_stream(
 ) -> anyhow::Result<Tally> {
     let until = tally.until;
     let (requests, receiver) = mpsc::channel(window as usize);
-    // A request's number is its place in here, so that its answer finds when it was sent.
+    // Send times, indexed by request number.
     let mut sent = Vec::new();
     for number in 0..u64::from(window) {
         sent.push(Instant::now());
-        requests.try_send(exchange.request(number)).context("the window fits")?;
+        requests.try_send(exchange.request(number)).context("filling the request window")?;
     }
     let mut grpc = Grpc::new(channel);
     let opened = timeout_at(
@@ -106,7 +106,7 @@ async fn one_stream(
         let (number, wrong) = exchange.answer(answer).map_err(|why| anyhow::anyhow!(why))?;
         let due = sent
             .get_mut(usize::try_from(number)?)
-            .with_context(|| format!("an answer to request {number}, which was not sent"))?;
+            .with_context(|| format!("received a response to request {number}, which was not sent"))?;
         let failed = wrong.as_ref().map_or(0, |(count, _)| *count);
         tally.answer(*due, done, batch - failed.min(batch));
         if let Some((count, why)) = wrong {

@@ -1,7 +1,8 @@
-//! `bench visits`: how the costs of one node grow with its history.
+//! `bench visits`: measures how a node's resource use grows with its history.
 //!
-//! The node runs through all visits without a restart. At each size its data directory is copied, as a crash would leave it.
-//! Recovery is measured on those copies afterwards, so that it does not count towards the cost of a visit.
+//! The node processes all visits without a restart. At each measurement point (`--at`), a crash-consistent copy of its
+//! data directory is taken. Recovery is measured on those copies afterwards, so that it does not count towards the cost
+//! of a visit.
 
 pub(super) mod node;
 mod recovery;
@@ -27,7 +28,7 @@ use super::harness::Harness;
 use super::restart::size_of;
 use crate::args::VisitsBenchArgs;
 
-/// The most visits on each side of a size that count towards its costs.
+/// Maximum number of visits averaged on each side of a measurement point.
 const WINDOW_MAX: u32 = 10_000;
 
 #[derive(Debug, Default, Serialize)]
@@ -83,7 +84,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyho
     Ok(Exit::Ok.into())
 }
 
-/// Whole batches, centred on a size. It is wide, because snapshots, checkpoints and index merges come in bursts.
+/// Returns the averaging window around a measurement point, in whole batches. The window is wide because snapshots,
+/// checkpoints and index merges come in bursts.
 fn window(visits: u32, batch: u32) -> Range<u32> {
     let side = ((visits * 4 / 5).min(WINDOW_MAX) / batch).max(1) * batch;
     visits - side..visits + side
@@ -154,7 +156,7 @@ fn stores_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
     Ok(stores)
 }
 
-/// A column for each size.
+/// Renders the results with one column per measurement point.
 fn table(layout: Layout, rows: &[Row]) -> String {
     let mut lines = Vec::new();
     let mut add = |title: &str, decimals: usize, of: &dyn Fn(&Row) -> f64| {

@@ -1,4 +1,4 @@
-//! gRPC as the load uses it: the same client for every system, with messages that were encoded beforehand.
+//! The load generator's gRPC client. It sends pre-encoded messages and is the same for every system under test.
 
 use bytes::Bytes;
 use portcullis_client::call::Raw;
@@ -9,7 +9,7 @@ use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 
-/// One HTTP/2 connection, made when it is first used, with windows that do not bound a load.
+/// Creates a lazy HTTP/2 connection with flow-control windows large enough not to limit throughput.
 pub(super) fn connect(address: &str) -> anyhow::Result<Channel> {
     let endpoint = endpoint(address)?
         .initial_stream_window_size(8 << 20)
@@ -17,13 +17,13 @@ pub(super) fn connect(address: &str) -> anyhow::Result<Channel> {
     Ok(connect_lazy(&endpoint))
 }
 
-/// Calls a method and returns its answer's bytes.
+/// Makes a unary call and returns the encoded response.
 pub(super) async fn unary(client: &mut Grpc<Channel>, path: PathAndQuery, body: Bytes) -> Result<Bytes, Status> {
     ready(client).await?;
     Ok(client.unary(Request::new(body), path, Raw).await?.into_inner())
 }
 
-/// Opens a stream both ways.
+/// Opens a bidirectional stream.
 pub(super) async fn stream(
     client: &mut Grpc<Channel>,
     path: PathAndQuery,

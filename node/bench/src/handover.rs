@@ -1,5 +1,5 @@
-//! `bench handover`: leadership is handed over under load, again and again. The longest pause between two acknowledged writes
-//! around it, and whether any request failed.
+//! `bench handover`: repeatedly transfers leadership under load, measures the longest gap between acknowledged writes
+//! around each transfer, and checks that no request fails.
 
 use std::time::Duration;
 
@@ -20,12 +20,11 @@ use super::system::{Kind, System};
 use super::writers::{Manner, Writers};
 use crate::args::HandoverArgs;
 
-/// Writes that are looked at before a hand-over is asked for, and after it is done.
+/// How long writes are observed before and after each transfer.
 const AROUND: Duration = Duration::from_millis(300);
-/// Longest time of a hand-over.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// Measures.
+/// Runs `bench handover`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
@@ -40,7 +39,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
     let manner = Manner {
         writers: args.writers,
         pause: Duration::ZERO,
-        // A client of a planned hand-over has no reason to give up soon.
+        // No node fails in a planned transfer, so clients do not need a short timeout.
         try_within: WITHIN,
     };
     let mut rows = Vec::new();
@@ -65,7 +64,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
         rows.push(gaps);
     }
     let mut report = Report::new(harness.machine.clone());
-    // What the system beside ours loses is its own affair; it is in its row.
+    // Only Portcullis can fail the run. Violations by the other system just appear in its row.
     for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
         report.wrong.extend(row.wrong());
     }
@@ -82,7 +81,7 @@ async fn one_round(system: &mut System, writers: &Writers) -> anyhow::Result<Dur
     timeout(WITHIN, hand_over(system, leader, to))
         .await
         .with_context(|| format!("no response within {} s", WITHIN.as_secs()))??;
-    // Until somebody's write was both tried and answered after it.
+    // Wait until a write attempted after the transfer is acknowledged.
     let done = Instant::now();
     writers
         .wait(from, WITHIN, |new| {
@@ -113,7 +112,7 @@ async fn hand_over(system: &System, leader: u64, to: u64) -> anyhow::Result<()> 
                 request_id: format!("{:016x}", rand::random::<u64>()),
                 principal: "bench".to_owned(),
             };
-            // TransferLeaderRequest: who asks, and to which node.
+            // Encode a `TransferLeaderRequest`: the request context and the target node.
             let mut body = Vec::new();
             prost::encoding::message::encode(1, &context, &mut body);
             prost::encoding::uint64::encode(2, &to, &mut body);

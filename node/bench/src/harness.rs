@@ -28,7 +28,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 enum WorkDir {
     /// Removed at the end.
     Temporary(TempDir),
-    /// Kept.
+    /// Specified with `--dir`, and kept afterwards.
     Given(PathBuf),
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Harness {
     interrupt: Interrupt,
 }
 
-/// Tells blocking work that the benchmark was interrupted.
+/// Signals to blocking work that the benchmark was interrupted.
 #[derive(Clone, Default)]
 pub(super) struct Interrupt(CancellationToken);
 
@@ -58,7 +58,7 @@ impl Harness {
     /// Runs a benchmark in a new harness, and cleans up. Returns `None` after SIGINT or SIGTERM.
     ///
     /// # Errors
-    /// When the directory cannot be used, or the benchmark fails.
+    /// Fails if the directory is unusable or the benchmark fails.
     pub(super) async fn run<T>(
         dir: Option<&Path>,
         measure: impl AsyncFnOnce(&mut Self) -> anyhow::Result<T>,
@@ -82,10 +82,10 @@ impl Harness {
         self.threads.spawn_blocking(move || work(&interrupt)).await?
     }
 
-    /// A harness without systems.
+    /// Creates a harness with no systems.
     ///
     /// # Errors
-    /// When the directory cannot be used.
+    /// Fails if the directory is unusable.
     fn new(dir: Option<&Path>) -> anyhow::Result<Self> {
         let work_dir = match dir {
             None => WorkDir::Temporary(
@@ -114,10 +114,10 @@ impl Harness {
         })
     }
 
-    /// Sets up a Portcullis cluster, or uses the one at the given endpoints, and the system to compare with; then starts them.
+    /// Starts a Portcullis cluster, unless endpoints were given, and the comparison system, if any.
     ///
     /// # Errors
-    /// When one of them fails to start.
+    /// Fails if either system does not start.
     pub(super) async fn start(
         &mut self,
         global: &GlobalOptions,
@@ -181,8 +181,8 @@ impl Harness {
         }
     }
 
-    /// Waits until no system has background work left from the last turn, such as indexing, snapshots or compaction, which would
-    /// slow the next turn. Gives up after [`IDLE_TIMEOUT`].
+    /// Waits until all systems finish background work, such as indexing, snapshots or compaction, which would slow the
+    /// next round. Gives up after [`IDLE_TIMEOUT`].
     pub(super) async fn wait_until_idle(&self) {
         let deadline = Instant::now() + IDLE_TIMEOUT;
         let used = || self.systems.iter().filter_map(System::cpu).sum::<Duration>();

@@ -1,5 +1,5 @@
-//! `bench inspect`: whole inspections through the actors. Containers are announced at a steady rate, called up to lanes with
-//! simulated devices, measured, weighed and concluded.
+//! `bench inspect`: measures complete inspections through the actors. Containers are announced at a steady rate, called
+//! up to lanes with simulated devices, scanned, assessed and concluded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,30 +23,29 @@ use super::system::{Kind, System};
 use super::tally::Tally;
 use crate::args::InspectArgs;
 
-/// Every actor has a home after this time, or something is wrong.
+/// Maximum wait for every actor to be placed on a node.
 const READY_WITHIN: Duration = Duration::from_secs(30);
-/// Conclusions that are outstanding at the end may take so long.
+/// Maximum wait for outstanding conclusions after the run ends.
 const CONCLUDED_WITHIN: Duration = Duration::from_secs(60);
-/// After a node is lost, and before what counts as the new normal.
+/// Time excluded from the measurement after a node is killed.
 const SETTLING: Duration = Duration::from_secs(10);
-/// Port seconds that one container takes of its lane, mostly the way of the truck.
+/// How long a container occupies its lane, in simulated seconds. Most of it is driving time.
 pub(super) const CYCLE_S: f64 = 80.0;
-/// The lanes can do so many times what is asked of them.
+/// Ratio of lane capacity to offered load.
 pub(super) const ROOM: f64 = 1.6;
-/// Before anything is measured.
 const WARM_UP: Duration = Duration::from_secs(3);
 
-/// One conclusion.
+/// The latency of one conclusion.
 struct Concluded {
-    /// When it was seen.
+    /// When the conclusion was observed.
     at: Instant,
-    /// Since the last device of its pass had said everything.
+    /// Time since the last device finished sending readings for the pass.
     since_devices: Duration,
-    /// Since its evidence was seen in the log.
+    /// Time since the evidence was observed in the log.
     since_recorded: Option<Duration>,
 }
 
-/// What is seen of the port.
+/// The observed progress of all inspections, by inspection number.
 #[derive(Default)]
 struct Observations {
     announced: BTreeSet<u64>,
@@ -73,7 +72,7 @@ impl Observations {
                 if !self.done.insert(no) {
                     self.twice += 1;
                 }
-                // Without a pass, as when all tries broke off, there is no moment to count from.
+                // Without a completed pass, for example if every attempt was aborted, there is no start time.
                 if let Some(devices) = self.devices_done.remove(&no) {
                     self.concluded.push(Concluded {
                         at,
@@ -94,7 +93,7 @@ impl Observations {
     }
 }
 
-/// Measures.
+/// Runs `bench inspect`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &InspectArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
@@ -170,7 +169,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         tokio::select! {
             event = events.recv() => observed.take_in(&event.context("the event stream ended")?, Instant::now()),
             Some((InspectionNo(no), at)) = devices_done.recv() => {
-                // Of several devices and passes, the last one counts.
+                // With several devices or passes, the last one to finish overwrites the others.
                 observed.devices_done.insert(no, at);
             }
             _ = ticks.tick() => {
@@ -229,7 +228,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
     Ok(report)
 }
 
-/// Two rows of the time given: from the devices' last word to the conclusion, and from the recorded evidence to it.
+/// Returns two rows for the given period: the latency to the conclusion from the last device reading, and from the
+/// recorded evidence.
 fn rows(concluded: &[Concluded], mode: &str, args: &InspectArgs, from: Instant, until: Instant) -> Vec<LoadResult> {
     let mut devices = Tally::new(from, until);
     let mut recorded = Tally::new(from, until);
@@ -245,7 +245,7 @@ fn rows(concluded: &[Concluded], mode: &str, args: &InspectArgs, from: Instant, 
 }
 
 pub(super) async fn actors_have_homes(nodes: &Nodes, lanes: usize) -> anyhow::Result<()> {
-    // Every lane, every fusion shard, and the scheduler of the one terminal.
+    // One actor per lane and per fusion shard, plus the scheduler of the single terminal.
     let wanted = lanes + usize::from(portcullis_domain::placement::FUSION_SHARDS) + 1;
     let deadline = Instant::now() + READY_WITHIN;
     loop {
@@ -265,12 +265,12 @@ pub(super) async fn actors_have_homes(nodes: &Nodes, lanes: usize) -> anyhow::Re
     }
 }
 
-/// Announces each container when it is due, whether or not the ones before it are answered.
+/// Announces containers at a fixed rate, without waiting for earlier responses (open loop).
 pub(super) async fn announce_all(port: Arc<Port>, begin: Instant, rate: f64) {
     let mut tasks = tokio::task::JoinSet::new();
     for (index, visit) in port.plan.visits().iter().enumerate() {
         sleep_until(begin + Duration::from_secs_f64(index as f64 / rate)).await;
-        // Ready at once, whenever the plan has it.
+        // Cancel out the planned delay, so that the container is ready immediately.
         let start = Timestamp(port.clock.now().0.saturating_sub(visit.ready_after_ms));
         let request = portcullis_local::simulated_port::announcement(visit, start);
         let port = port.clone();

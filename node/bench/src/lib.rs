@@ -1,5 +1,8 @@
-//! `portcullis bench`: measures clusters of real processes on this machine, ours and another beside it, by the same load in
-//! the same run. This process is the load; every server is a process of its own.
+//! `portcullis bench`: benchmarks local multi-process clusters, optionally comparing with etcd under the same load in
+//! the same run. This process generates the load, and each server is a separate process.
+//!
+//! Start with `args` for the list of benchmarks and `run` for the module that implements each. `harness` has the shared
+//! setup and cleanup.
 
 mod acknowledged_writes;
 pub mod args;
@@ -52,17 +55,17 @@ use crate::args::BenchCommand;
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
 
-/// Runs a measurement to its end and prints its result.
+/// Runs a benchmark and prints its result.
 ///
 /// # Errors
-/// What kept it from measuring.
+/// Fails if the benchmark cannot be set up or completed.
 pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<ExitCode> {
     match command {
         BenchCommand::Tied { to, command } => tied::run(to, &command).map(|never| match never {}),
         BenchCommand::EchoServer { listen } => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(ceiling::serve(listen))?;
-            // Reading standard input blocks a thread for good; nothing else is left by now.
+            // The thread reading standard input may block forever, so do not wait for it. All other work has finished.
             runtime.shutdown_background();
             Ok(ExitCode::SUCCESS)
         }
@@ -100,7 +103,7 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             runtime.block_on(search::run(global, &args))
         }
         command => {
-            // One thread: the load competes with the servers for cores.
+            // Use one thread, because the load generator competes with the servers for cores.
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
                 .build()
@@ -182,7 +185,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         | BenchCommand::Audit(_)
         | BenchCommand::EchoServer { .. }
         | BenchCommand::Tied { .. } => {
-            unreachable!("they have no bed")
+            unreachable!("these commands are dispatched by `run`")
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Load by many clients at once, each of which sends one request and waits for its answer.
+//! A unary load generator: many concurrent clients, each with one request in flight.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -15,45 +15,46 @@ use tonic::transport::Channel;
 use super::grpc::unary;
 use super::tally::Tally;
 
-/// An answer that comes later than this after the end is given up.
+/// Maximum wait for outstanding responses after the run ends.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(15);
-/// How long a client waits after a failed request, so that a broken server is not asked in a tight loop.
+/// Delay after a failed request, to avoid calling a broken server in a tight loop.
 const AFTER_FAILURE: Duration = Duration::from_millis(5);
 
-/// What is asked.
+/// Generates requests and checks responses for a unary RPC.
 pub(super) trait Operation {
-    /// The method.
+    /// Returns the gRPC method path.
     fn path(&self) -> PathAndQuery;
-    /// The next request, different from all before.
+    /// Returns the next encoded request. Write workloads never repeat a request.
     fn next(&self) -> Bytes;
-    /// Whether the answer is what was asked for.
+    /// Validates an encoded response.
     ///
     /// # Errors
-    /// Says what is wrong with it.
+    /// Returns a description of the problem if the response is invalid.
     fn check(&self, answer: Bytes) -> Result<(), String>;
 }
 
-/// Clients that ask, and for how long.
+/// The parameters of a unary load.
 pub(super) struct Load<'a> {
     pub(super) connections: &'a [Channel],
     pub(super) clients: u32,
     pub(super) warm_up: Duration,
     pub(super) measured: Duration,
-    /// Requests a second of all clients together; without it each client asks again when it has its answer.
+    /// Total requests per second across all clients. If `None`, each client sends its next request as soon as it gets a
+    /// response.
     pub(super) rate: Option<f64>,
 }
 
-/// When a client sends.
+/// The send times of one client in a fixed-rate run.
 struct Pace {
     next: Instant,
     every: Duration,
 }
 
 impl Load<'_> {
-    /// Runs the load to its end.
+    /// Runs the warm-up and the measurement.
     ///
     /// # Errors
-    /// When every request failed.
+    /// Fails if no request succeeds.
     pub(super) async fn run(&self, operation: Rc<dyn Operation>) -> anyhow::Result<Tally> {
         let begin = Instant::now();
         let from = begin + self.warm_up;
@@ -111,7 +112,8 @@ async fn client(
                 let due = pace.next;
                 pace.next += pace.every;
                 if due < until {
-                    // At once if the answer before came late: what was due then is late, and counts as that.
+                    // Returns immediately if the previous response was late. Latency still counts from `due`, which
+                    // avoids coordinated omission.
                     sleep_until(due).await;
                 }
                 due

@@ -1,4 +1,4 @@
-//! What a measurement ran on. Without it a figure says nothing.
+//! Describes the environment of a benchmark, which is needed to interpret its results.
 
 use std::fs;
 use std::path::Path;
@@ -7,31 +7,31 @@ use serde::Serialize;
 
 use super::disk::SyncedWrites;
 
-/// Machine, program and directory.
+/// The hardware, binary and data directory used for a benchmark.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Machine {
     cpu: String,
     cores: usize,
     memory_mb: u64,
     kernel: String,
-    /// Of the data directory, such as "ext4 on /dev/vda".
+    /// The file system of the data directory, such as "ext4 on /dev/vda".
     file_system: String,
     directory: String,
-    /// A write of 4 KiB into a preallocated file there with fdatasync, microseconds.
+    /// Latency of a 4 KiB write with fdatasync to a preallocated file in `directory`, in microseconds.
     fdatasync_p50_us: u64,
     fdatasync_p99_us: u64,
     program: String,
     rustc: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) etcd: Option<String>,
-    /// Load of the last minute when the measurement began: what else ran.
+    /// The one-minute load average at the start, which reveals competing work.
     load_average: f64,
-    /// Whatever makes the figures say less than they seem to.
+    /// Conditions that make the results less reliable.
     pub(super) warnings: Vec<String>,
 }
 
 impl Machine {
-    /// Looks at this machine; data will be in `dir`, whose disk is measured.
+    /// Collects the details of this machine and measures the disk that holds `dir`.
     pub(super) fn look(dir: &Path) -> anyhow::Result<Self> {
         let writes = SyncedWrites::measure(dir)?;
         let file_system = file_system(dir);
@@ -82,7 +82,7 @@ impl Machine {
         })
     }
 
-    /// For people.
+    /// Returns labelled lines for text output.
     pub(super) fn facts(&self) -> Vec<(&'static str, String)> {
         vec![
             (
@@ -110,7 +110,7 @@ fn read(path: &str) -> String {
     fs::read_to_string(path).unwrap_or_default()
 }
 
-/// The value of the first line `name : value` of a file.
+/// Returns the value from the first `name : value` line of a file.
 fn field(path: &str, name: &str) -> Option<String> {
     read(path)
         .lines()
@@ -118,7 +118,7 @@ fn field(path: &str, name: &str) -> Option<String> {
         .map(|(_, value)| value.trim().to_owned())
 }
 
-/// Type and device of the file system that holds a directory: of the mount point that is the longest prefix of its path.
+/// Returns the type and device of the file system that holds `dir`, using the longest matching mount point.
 fn file_system(dir: &Path) -> String {
     let dir = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
     read("/proc/self/mountinfo")
@@ -131,7 +131,7 @@ fn file_system(dir: &Path) -> String {
             dir.starts_with(&point)
                 .then(|| (point.len(), format!("{kind} on {device}")))
         })
-        // Of two mounts at one point the later one hides the other.
+        // Ties go to the last mount, which shadows earlier mounts at the same path.
         .max_by_key(|(length, _)| *length)
         .map_or_else(|| "unknown".to_owned(), |(_, name)| name)
 }
@@ -154,6 +154,6 @@ mod tests {
             "{machine:?}"
         );
         assert!(machine.rustc.starts_with("rustc "), "{machine:?}");
-        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0, "it leaves nothing behind");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0, "no files may remain");
     }
 }

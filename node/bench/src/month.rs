@@ -1,5 +1,6 @@
-//! `bench month`: does a node that runs for a month need more and more? A real node alone is led through weeks of a port within
-//! minutes, by a clock that is set ahead. Its readings are stand-ins of a thousandth of the size that is drawn for them.
+//! `bench month`: a soak test that checks whether a node's memory and disk use level off. A single real node processes
+//! weeks of traffic in minutes on a simulated clock. Readings are placeholders at one thousandth of their simulated
+//! size.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -32,26 +33,26 @@ use tokio::time::sleep;
 use super::visits::Visits;
 use crate::args::MonthArgs;
 
-/// Containers that are on their way at the same time, each on a lane of its own.
+/// Number of containers processed concurrently, one per lane.
 const LANES: u32 = 64;
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// Real readings are so many times larger than what stands for them.
+/// Size ratio of real readings to their placeholders.
 const SCALE: u64 = 1000;
-/// Nobody calls it: the node is alone.
+/// Never dialled, because the node has no peers.
 const ADDRESS: &str = "127.0.0.1:1";
-/// How long deleting a day's readings may take.
+/// Maximum wait for a day's expired readings to be deleted.
 const DELETED_WITHIN: Duration = Duration::from_secs(30);
-/// How much the last days may need above those before.
+/// Allowed ratio of peak usage in the last third of the run to that in the middle third.
 const GROWTH: f64 = 1.1;
 
-/// A day's end.
+/// Resource use at the end of a day, in bytes.
 #[derive(Debug, Clone, Copy)]
 struct Day {
     number: u32,
     memory: u64,
-    /// The decision log and its index, which keep everything.
+    /// The decision log and its index, which are never pruned.
     log: u64,
-    /// As large as real ones would be.
+    /// Scaled up to the size of real readings.
     readings: u64,
     /// Raft log and snapshots.
     rest: u64,
@@ -108,7 +109,8 @@ impl Port {
         let shown = Arc::clone(&clock);
         let now = Arc::new(move || Some(Timestamp(shown.load(Ordering::Relaxed))));
         let mut settings = Settings::new(folder, cluster, NODE.0, now);
-        // An entry of the Raft log holds what a whole group asks, and of a real port a command or two.
+        // Scale the limits down: here a Raft entry holds commands for all lanes, while in production it holds one or
+        // two.
         settings.snapshot_every /= u64::from(LANES);
         settings.keep_entries /= u64::from(LANES);
         let consensus = Consensus::open(settings, tcp_connector()).await?;
@@ -153,7 +155,7 @@ impl Port {
         Ok(port)
     }
 
-    /// A day's containers come and go.
+    /// Simulates one day of traffic.
     async fn day(&mut self) -> anyhow::Result<()> {
         let mut left = self.per_day;
         while left > 0 {
@@ -163,7 +165,7 @@ impl Port {
             self.clock.fetch_add(count * DAY_MS / self.per_day, Ordering::Relaxed);
             self.sweep.by_age().await;
         }
-        // What was deleted by the log is deleted from the disk soon after.
+        // Logged deletions are applied to the disk asynchronously, so wait for them.
         let size = self.consensus.peek(|ledger| ledger.log().size());
         let deleted = async {
             while self.consensus.copies().deleted < size {
@@ -171,11 +173,11 @@ impl Port {
             }
         };
         let deleted = tokio::time::timeout(DELETED_WITHIN, deleted).await;
-        deleted.context("readings are not deleted as the log says")?;
+        deleted.context("timed out waiting for expired readings to be deleted")?;
         Ok(())
     }
 
-    /// Containers that come at the same time, one to a lane.
+    /// Runs `count` concurrent visits to completion, one per lane.
     async fn group(&mut self, count: u64) -> anyhow::Result<()> {
         let mut there: Vec<(EquipmentId, LaneId)> = Vec::new();
         let mut commands = Vec::new();
@@ -229,7 +231,7 @@ impl Port {
     }
 }
 
-/// What stands for the readings of one sensor: 100 to 500 bytes that no other number gives.
+/// Returns a placeholder for one sensor's readings: 100 to 500 bytes, unique to `number`.
 fn stand_in(number: u64) -> Bytes {
     let length = 100 + number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % 400;
     number.to_le_bytes().into_iter().cycle().take(length as usize).collect()
@@ -237,7 +239,8 @@ fn stand_in(number: u64) -> Bytes {
 
 type Size = fn(&Day) -> u64;
 
-/// What needs more in the last third of the days than in the one before, once the rule about readings has begun to delete.
+/// Returns a message for each resource whose peak grew too much from the middle third of the run to the last third. The
+/// first third must cover the retention period, so that deletion has started.
 fn grows(days: &[Day], keep_days: u32) -> Vec<String> {
     let third = days.len() / 3;
     if third == 0 || third < keep_days as usize {

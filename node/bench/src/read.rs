@@ -1,4 +1,4 @@
-//! `bench read`: single inspections by number, from the leader and from a follower.
+//! `bench read`: measures point reads of inspections, from the leader and from a follower.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -25,10 +25,10 @@ use super::report::{LoadResult, Ratio, Report, Round};
 use super::system::{Kind, System};
 use crate::args::{ReadArgs, ReadConsistency};
 
-/// Writes in flight while there is nothing to read yet.
+/// Concurrent writes while populating the test data.
 const AT_ONCE: usize = 64;
 
-/// Reads of what was written before, in turns.
+/// Cycles through read requests for the test data.
 struct Read {
     kind: Kind,
     requests: Vec<Bytes>,
@@ -56,13 +56,13 @@ impl Operation for Read {
         };
         match found {
             Ok(true) => Ok(()),
-            Ok(false) => Err("what was written is not found".to_owned()),
+            Ok(false) => Err("a written record was not found".to_owned()),
             Err(error) => Err(error.to_string()),
         }
     }
 }
 
-/// Measures.
+/// Runs `bench read`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
     let lines = args.consistency.len() * args.clients.len() * 2;
     harness.start_progress(lines as u64 * u64::from(args.pace.rounds));
@@ -132,7 +132,7 @@ async fn part(
     Ok(watch.part(tally, read.next.get() as u64, system.cpu()))
 }
 
-/// What was written: inspection numbers, or keys.
+/// The identifiers of the records to read: inspection numbers or etcd keys.
 enum Written {
     Inspections(Vec<u64>),
     Keys(Vec<String>),
@@ -146,26 +146,26 @@ async fn write(system: &mut System, count: u32) -> anyhow::Result<Written> {
         let (mut grpc, path, body) = (grpc.clone(), write.path(), write.next());
         async move { unary(&mut grpc, path, body).await }
     });
-    // Requests are made in this order; what is read is asked for by number.
+    // Requests are numbered in this order, and the reads later address the records by number.
     let answers: Vec<Bytes> = futures::stream::iter(writes)
         .buffered(AT_ONCE)
         .try_collect()
         .await
-        .map_err(|status| anyhow::anyhow!("writing what is to be read: {status}"))?;
+        .map_err(|status| anyhow::anyhow!("writing the test data: {status}"))?;
     let written = match system.kind {
         Kind::Portcullis => Written::Inspections(
             answers
                 .into_iter()
                 .map(|answer| pb::AnnounceResponse::decode(answer).map(|answer| answer.inspection))
                 .collect::<Result<_, _>>()
-                .context("an announcement's answer")?,
+                .context("decoding an Announce response")?,
         ),
         Kind::Etcd => {
             let key = |number| write.series.key(&Series::request_id(u64::from(number)));
             Written::Keys((0..count).map(key).collect())
         }
     };
-    // A follower may be a moment behind.
+    // Followers may lag briefly.
     system.caught_up(None).await?;
     Ok(written)
 }
@@ -189,7 +189,8 @@ fn requests(written: &Written, seen: ReadConsistency) -> Vec<Bytes> {
                 .collect()
         }
         Written::Keys(keys) => {
-            // etcd has no reads by lease; both stricter kinds are its linearizable one, which asks a quorum.
+            // etcd has no lease reads, so both `Lease` and `Quorum` map to its linearizable read, which contacts a
+            // quorum.
             let request = |key: &String| etcd::RangeRequest {
                 key: key.clone().into(),
                 serializable: seen == ReadConsistency::Local,

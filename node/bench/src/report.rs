@@ -1,4 +1,5 @@
-//! What a measurement prints: results, their ratios, and the machine. Field names are part of the command's interface.
+//! Benchmark output: results, ratios and machine details. The serialized field names are part of the command's
+//! interface.
 
 use std::time::Duration;
 
@@ -10,35 +11,35 @@ use super::machine::Machine;
 use super::stages::Stages;
 use super::tally::Tally;
 
-/// A system under one kind of load.
+/// The result for one system under one workload.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct LoadResult {
     pub(super) system: String,
     pub(super) mode: String,
-    /// Clients, or batches in flight.
+    /// The number of clients or, for a stream, of batches in flight.
     pub(super) clients: u32,
     /// Commands in one request.
     pub(super) batch: u32,
-    /// Commands a second that were answered well.
+    /// Successful commands per second.
     pub(super) ops_per_s: f64,
-    /// Microseconds from when a request was due to its answer.
+    /// Latency from a request's scheduled send time to its response, in microseconds.
     pub(super) p50_us: u64,
     pub(super) p99_us: u64,
     pub(super) max_us: u64,
-    /// Requests without the answer they should have had.
+    /// The number of failed requests.
     pub(super) failed: u64,
-    /// Why the first of them had none.
+    /// The error of the first failed request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) first_failure: Option<String>,
-    /// Processor time of all servers together for one command, microseconds.
+    /// Total server CPU time per command, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) server_cpu_us: Option<f64>,
-    /// Processor time of the load for one command, microseconds.
+    /// Load generator CPU time per command, in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) load_cpu_us: Option<f64>,
 }
 
-/// Our result over the other system's.
+/// The Portcullis result divided by the baseline's.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Ratio {
     pub(super) mode: String,
@@ -48,7 +49,7 @@ pub(super) struct Ratio {
     pub(super) p99: f64,
 }
 
-/// How long writes paused at the failovers or hand-overs of one system.
+/// How long writes paused during one system's failovers or leadership transfers.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct PauseResult {
     pub(super) system: String,
@@ -57,15 +58,16 @@ pub(super) struct PauseResult {
     pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,
     pub(super) max_ms: f64,
-    /// The longest that a write of 4 KiB with fdatasync took on the same disk meanwhile.
+    /// The slowest 4 KiB write with fdatasync on the same disk during the run.
     pub(super) disk_max_ms: f64,
     /// Acknowledged writes.
     pub(super) acked: u64,
-    /// Those of them that are not there at the end.
+    /// Acknowledged writes that are missing at the end.
     pub(super) acked_lost: u64,
     /// Requests that took effect more than once.
     pub(super) applied_twice: u64,
-    /// Requests that failed: at a hand-over those that had to be tried again, at a failover those that never succeeded.
+    /// For leadership transfers, the number of failed attempts. For failovers, the number of requests that never
+    /// succeeded.
     pub(super) failed: u64,
     pub(super) replicas_agree: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -74,59 +76,58 @@ pub(super) struct PauseResult {
     all: Vec<Duration>,
 }
 
-/// How nodes started on a long history.
+/// The result of starting nodes with a long history.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct RestartResult {
     pub(super) system: String,
     pub(super) mode: String,
     pub(super) closed: u64,
     pub(super) entries: u64,
-    /// Of the folder that a node starts on.
+    /// Size of a node's data directory at startup.
     pub(super) folder_mb: f64,
-    /// From the start of the processes to a linearizable read and an acknowledged write.
+    /// Time from process start until a linearizable read and a write both succeed.
     pub(super) serve_s: f64,
-    /// From the start of a node without data until it has all that the others have.
+    /// Time from the start of an empty node until it has caught up.
     pub(super) catch_up_s: f64,
-    /// Folder over that time, 10^6 bytes a second.
+    /// `folder_mb` divided by `catch_up_s`, in MB (10^6 bytes) per second.
     pub(super) catch_up_mb_per_s: f64,
-    /// The most memory that the process of any node had in RAM at any time.
+    /// The highest peak resident memory of any node.
     pub(super) rss_mb: f64,
     pub(super) replicas_agree: bool,
 }
 
-/// All results of a measurement, which are of one kind.
+/// The result rows of a benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(untagged)]
 pub(super) enum Results {
-    /// Under load.
+    /// Throughput and latency.
     Load(Vec<LoadResult>),
-    /// Of failovers or hand-overs.
+    /// Write pauses during failovers or leadership transfers.
     Pauses(Vec<PauseResult>),
-    /// Of starting.
+    /// Startup and catch-up times.
     Restarts(Vec<RestartResult>),
 }
 
-/// One round of a measurement: counts, and the processor time of servers and load.
+/// The result of one round: request statistics, and the CPU time per command of the servers and the load generator.
 pub(super) struct Round {
     pub(super) tally: Tally,
     pub(super) server_cpu_us: Option<f64>,
     pub(super) load_cpu_us: Option<f64>,
 }
 
-/// A measurement's result.
+/// The complete output of a benchmark.
 #[derive(Debug, Clone)]
 pub(super) struct Report {
     pub(super) rows: Results,
     pub(super) ratios: Vec<Ratio>,
-    /// Where the time of a commit goes, for what counts it.
+    /// Commit latency by stage, for systems that report it.
     pub(super) stages: Vec<Stages>,
     pub(super) machine: Machine,
-    /// What was measured and is not right; the command then fails.
+    /// Failed correctness checks. The command fails if there are any.
     pub(super) wrong: Vec<String>,
 }
 
 impl Round {
-    /// Without processor times.
     pub(super) fn plain(tally: Tally) -> Self {
         Self {
             tally,
@@ -137,7 +138,6 @@ impl Round {
 }
 
 impl PauseResult {
-    /// Nothing measured yet.
     pub(super) fn new(system: &str, mode: &str) -> Self {
         Self {
             system: system.to_owned(),
@@ -157,12 +157,12 @@ impl PauseResult {
         }
     }
 
-    /// One more pause.
+    /// Records a pause and updates the quantiles.
     pub(super) fn add(&mut self, pause: Duration) {
         self.all.push(pause);
         self.all.sort_unstable();
         self.rounds += 1;
-        // The nearest rank: a quantile of few pauses is one of them.
+        // Nearest-rank method: each quantile is an actual sample, even with few samples.
         let at = |quantile: f64| {
             let rank = ((self.all.len() as f64 * quantile).ceil() as usize).max(1);
             to_ms(self.all[rank - 1])
@@ -170,12 +170,11 @@ impl PauseResult {
         (self.p50_ms, self.p99_ms, self.max_ms) = (at(0.5), at(0.99), at(1.0));
     }
 
-    /// What the disk did meanwhile.
     pub(super) fn beside_disk(&mut self, longest: Duration) {
         self.disk_max_ms = to_ms(longest);
     }
 
-    /// What is not as it must be.
+    /// Returns a message for each failed correctness check.
     pub(super) fn wrong(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         let mut note = |bad: bool, what: String| {
@@ -199,7 +198,6 @@ impl PauseResult {
 }
 
 impl RestartResult {
-    /// Nothing measured yet.
     pub(super) fn new(closed: u64, entries: u64, bytes: u64) -> Self {
         Self {
             system: "portcullis".to_owned(),
@@ -217,7 +215,7 @@ impl RestartResult {
 }
 
 impl Results {
-    /// Results of a load after those that are there.
+    /// Appends load results. Does nothing for the other variants.
     pub(super) fn push(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
         if let Self::Load(there) = self {
             there.extend(rows);
@@ -234,7 +232,7 @@ impl Results {
 }
 
 impl LoadResult {
-    /// The medians of several rounds; the longest latency and the failures are of all.
+    /// Aggregates rounds by their medians, except for the maximum latency and the total of failures.
     pub(super) fn of(system: &str, mode: &str, clients: u32, batch: u32, rounds: &[Round]) -> Self {
         let all = |value: &dyn Fn(&Round) -> Option<f64>| median(rounds.iter().filter_map(value).collect());
         let whole = |value: Option<f64>| value.unwrap_or(0.0).round() as u64;
@@ -259,7 +257,7 @@ impl LoadResult {
 }
 
 impl Ratio {
-    /// `ours` over `other`.
+    /// Divides `ours` by `other`.
     pub(super) fn of(ours: &LoadResult, other: &LoadResult) -> Self {
         let over = |a: f64, b: f64| (a / b.max(f64::MIN_POSITIVE) * 1000.0).round() / 1000.0;
         Self {
@@ -273,7 +271,6 @@ impl Ratio {
 }
 
 impl Report {
-    /// Without any result yet.
     pub(super) fn new(machine: Machine) -> Self {
         Self {
             rows: Results::Load(Vec::new()),
@@ -284,12 +281,10 @@ impl Report {
         }
     }
 
-    /// For programs.
     pub(super) fn json(&self) -> Value {
         json!({ "rows": self.rows, "ratios": self.ratios, "stages": self.stages, "machine": self.machine })
     }
 
-    /// For people.
     pub(super) fn text(&self, layout: Layout) -> String {
         let mut parts = vec![self.rows.text(layout)];
         if !self.ratios.is_empty() {
@@ -318,7 +313,7 @@ fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// Microseconds as milliseconds.
+/// Formats microseconds as milliseconds.
 fn ms(us: u64) -> String {
     format!("{:.2}", us as f64 / 1000.0)
 }
@@ -386,7 +381,7 @@ fn stage_table(stages: &[Stages], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// Milliseconds, to a hundredth.
+/// Converts to milliseconds, rounded to two decimals.
 fn to_ms(time: Duration) -> f64 {
     (time.as_secs_f64() * 100_000.0).round() / 100.0
 }
@@ -449,7 +444,7 @@ fn restart_table(results: &[RestartResult], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// The middle one; of an even count, the mean of the two in the middle.
+/// Returns the median, averaging the two middle values if the count is even.
 fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
     let (upper, lower) = (values.len() / 2, values.len().checked_sub(1)? / 2);

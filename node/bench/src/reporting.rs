@@ -1,4 +1,4 @@
-//! `bench report`: one node with a simulated month. How long each report takes, and how much memory the reports need.
+//! `bench report`: measures the time and memory needed for reports, on one node with a simulated month of history.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -28,17 +28,17 @@ use super::harness::{Harness, Interrupt};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::args::ReportBenchArgs;
 
-/// How often each report is timed.
+/// Number of timed runs per report.
 const REPEATS: usize = 3;
 
 struct Measured {
-    /// Each report with its seconds, ascending.
+    /// The name of each report and its run times in seconds, in ascending order.
     rows: Vec<(&'static str, [f64; REPEATS])>,
-    /// The peak of resident memory during the reports, less what the idle node had.
+    /// Peak resident memory during the reports, minus the idle baseline.
     memory_mb: f64,
-    /// From the start of the node to its first report.
+    /// Time from node startup to the first report.
     index_s: f64,
-    /// What the KPI report counted.
+    /// The number of containers according to the KPI report.
     counted: u64,
 }
 
@@ -125,7 +125,7 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         containers: args.inspections,
         ..Scenario::month(7)
     };
-    // The port's clock goes on from the end of the month, so that Today has a busy week to show.
+    // Start the port's clock at the end of the month, so that the Today page has a busy week to show.
     let clock = vec![
         format!("clock.origin_ms={}", scenario.end().0),
         format!("clock.epoch_ms={}", unix_ms()),
@@ -140,7 +140,7 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
         .await?;
     harness.step();
 
-    harness.set_message("the node builds its indexes");
+    harness.set_message("building indexes");
     let request = |kind: pb::ReportKind| pb::GetReportRequest {
         kind: kind.into(),
         since_ms: Some(from.0),
@@ -162,7 +162,7 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
     };
     harness.step();
 
-    // A new process, which holds no memory from the build.
+    // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("reporting");
     let memory = MemoryGrowth::from_now(node.start(harness, entries, within).await?)?;
     let (channel, mut rows) = (connect(&node.address)?, Vec::new());
@@ -192,7 +192,7 @@ async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Resul
     })
 }
 
-/// The seconds of each repetition, ascending.
+/// Runs `work` repeatedly and returns the run times in seconds, in ascending order.
 async fn timed(work: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<[f64; REPEATS]> {
     let mut seconds = [0.0; REPEATS];
     for time in &mut seconds {
@@ -204,7 +204,7 @@ async fn timed(work: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<[f6
     Ok(seconds)
 }
 
-/// Loads the console's page Today, with its trends.
+/// Loads the console's Today page and checks that it shows trends.
 async fn today(address: &str) -> anyhow::Result<()> {
     let (mut stream, mut page) = (TcpStream::connect(address).await?, String::new());
     let request = format!("GET /today HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
@@ -213,12 +213,12 @@ async fn today(address: &str) -> anyhow::Result<()> {
     let status = page.lines().next().unwrap_or_default();
     ensure!(
         page.contains("class=\"trend\""),
-        "the page Today has no trends: {status}"
+        "the Today page has no trends: {status}"
     );
     Ok(())
 }
 
-/// Retried while the index is not ready.
+/// Fetches a report, retrying while the index is not ready.
 async fn report(channel: &Channel, request: &pb::GetReportRequest, within: Duration) -> anyhow::Result<pb::Report> {
     let begun = Instant::now();
     loop {

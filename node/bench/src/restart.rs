@@ -1,5 +1,5 @@
-//! `bench restart`: nodes start on a long history. How long until they serve, how fast a new node catches up, how much memory
-//! they need.
+//! `bench restart`: starts nodes with a long history and measures the time until they serve requests, the catch-up
+//! speed of a new node, and memory use.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,10 +25,10 @@ use super::report::{Report, RestartResult, Results};
 use super::system::{System, status_of};
 use crate::args::RestartArgs;
 
-/// Longest time of one call while the nodes come up.
+/// Timeout for each RPC while the nodes start.
 const CALL_WITHIN: Duration = Duration::from_millis(500);
 
-/// Measures.
+/// Runs `bench restart`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &RestartArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
@@ -53,14 +53,14 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
         .map(|(id, address)| (*id, Member::new(address.clone())))
         .collect();
     // The last node is left empty; it catches up over the network.
-    let (empty, kept) = folders.split_last().context("there are nodes")?;
+    let (empty, kept) = folders.split_last().context("the cluster has no nodes")?;
     let (closed, kept) = (args.closed, kept.to_vec());
     let written = harness.blocking(move |interrupt| write(cluster, &kept, &members, closed, |_| None, interrupt));
     let entries = written.await.context("writing the history")?;
     let history_bytes = size_of(&harness.dir().join("node-1/data"))?;
     harness.step();
 
-    harness.set_message("starting nodes on it");
+    harness.set_message("starting the nodes");
     let mut result = RestartResult::new(args.closed, entries, history_bytes);
     let begin = Instant::now();
     let within = Duration::from_secs(args.within_s);
@@ -74,8 +74,8 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     result.serve_s = begin.elapsed().as_secs_f64();
     harness.step();
 
-    // A node that had led through this history would have its index already.
-    harness.set_message("the nodes index it");
+    // Indexing is not timed, because a node that had really processed this history would already have its index.
+    harness.set_message("indexing the history");
     let system = &mut harness.systems[0];
     let old: Vec<_> = system.addresses.iter().filter(|(id, _)| **id != empty.0).collect();
     let old: Vec<_> = old.into_iter().map(|(_, address)| address.clone()).collect();
@@ -116,7 +116,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Re
     Ok(report)
 }
 
-/// Writes the same history into every folder, and returns the number of its entries.
+/// Writes the same history into every data directory, and returns the number of entries.
 pub(super) fn write(
     cluster: ClusterId,
     folders: &[(u64, std::path::PathBuf)],
@@ -153,7 +153,7 @@ pub(super) fn write(
     Ok(entries)
 }
 
-/// Waits until a read that has seen everything and a write are both answered.
+/// Waits until a linearizable read and a write both succeed.
 async fn serves(system: &mut System, deadline: Instant) -> anyhow::Result<()> {
     let series = Series::random();
     let mut number = 0;
@@ -189,7 +189,7 @@ async fn serves_at(address: &str, series: Series, number: u64) -> anyhow::Result
     Ok(matches!(write, Ok(Ok(_))))
 }
 
-/// Waits until a node says so of itself.
+/// Polls a node until its status satisfies `condition`.
 pub(super) async fn until(
     system: &mut System,
     address: &str,
@@ -203,14 +203,14 @@ pub(super) async fn until(
             return Ok(());
         }
         if begin.elapsed() > within {
-            bail!("after {} s the node at {address} says: {status:?}", within.as_secs());
+            bail!("after {} s the node at {address} reports: {status:?}", within.as_secs());
         }
         system.look_after()?;
         sleep(Duration::from_millis(10)).await;
     }
 }
 
-/// Bytes of all files in a folder and below.
+/// Returns the total size of all files under `dir`, in bytes.
 pub(super) fn size_of(folder: &Path) -> anyhow::Result<u64> {
     let mut bytes = 0;
     for entry in std::fs::read_dir(folder).with_context(|| format!("reading {}", folder.display()))? {

@@ -1,4 +1,5 @@
-//! `bench scan`: the time from a scanner's complete record to its case, and for a backlog of records, through the gateway.
+//! `bench scan`: measures intake through the gateway: the latency from a complete scanner record to its case, and the
+//! time to clear a backlog.
 
 mod archive;
 
@@ -35,28 +36,28 @@ use crate::args::ScanBenchArgs;
 
 const SCANNER: &str = "bench";
 const OWNER_CODE: &str = "BNCU";
-/// Records that are written one at a time, before the backlog.
+/// Number of records delivered one at a time, before the backlog.
 const SINGLE: u32 = 5;
 /// The default number of replicas of a raw reading.
 const REPLICAS: u64 = 2;
-/// The longest wait for the next scan.
+/// Maximum wait for the next scan to be recorded.
 const WITHIN: Duration = Duration::from_secs(120);
 
 #[derive(Debug, Serialize)]
 struct Measured {
-    /// The anchor: decoding one image in this process.
+    /// Baseline: the time to decode one image in this process.
     decode_ms: f64,
     single_median_s: f64,
     single_max_s: f64,
     backlog_scans: u32,
     backlog_s: f64,
-    /// The highest of any node, in the first and in the second half of the backlog.
+    /// The highest memory use of any node, during the first and second half of the backlog.
     node_memory_bytes: [u64; 2],
-    /// CPU time of all nodes for each scan of the backlog.
+    /// Total CPU time of the nodes per backlog scan.
     node_cpu_ms: Option<f64>,
-    /// The image files of all scans, counted once for each container that they show.
+    /// Total size of the image files, each counted once per container that it shows.
     file_bytes: u64,
-    /// One replica of their raw readings.
+    /// Size of one replica of the stored raw readings.
     stored_bytes: u64,
 }
 
@@ -203,7 +204,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
             containers.borrow_mut().insert(nth, response.parts.len() as u64);
         }
     };
-    // Returns the highest memory of a node meanwhile.
+    // Waits for `count` recorded scans, and returns the highest node memory use seen while waiting.
     let until = async |count: u32| {
         let (mut memory, mut progress) = (0, (recorded.get(), Instant::now()));
         while recorded.get() < count {

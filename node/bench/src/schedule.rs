@@ -1,4 +1,5 @@
-//! `bench schedule`: missed deadlines at four lanes of installed equipment, with the scheduler's advice and with round robin.
+//! `bench schedule`: compares the deadlines missed under the scheduler's lane advice and under round robin, at four
+//! lanes with installed scanners.
 
 mod outage;
 mod terminal;

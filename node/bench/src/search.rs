@@ -1,5 +1,5 @@
-//! `bench search`: one node with a long history. How long searches take, and what rebuilding the index costs in time, memory and
-//! write latency.
+//! `bench search`: measures search latency on one node with a long history, and the cost of an index rebuild in time,
+//! memory and write latency.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -29,15 +29,15 @@ use super::restart::{size_of, write};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::args::SearchBenchArgs;
 
-/// How often each search is timed.
+/// Number of timed runs per search.
 const REPEATS: usize = 9;
-/// Between two writes, which is some ten times the pace of the busiest port.
+/// Gives about ten times the write rate of the busiest port.
 const WRITE_EVERY: Duration = Duration::from_millis(10);
-/// Writes that are timed without a rebuild.
+/// Number of writes timed before the rebuild.
 const QUIET_WRITES: usize = 300;
-/// The first is the most common.
+/// Countries of origin, most common first.
 const ORIGINS: [&str; 8] = ["CN", "US", "VN", "IN", "TR", "BR", "KR", "EC"];
-/// Without `--goods`.
+/// Used unless `--goods` is given.
 const GOODS: [(&str, &str); 4] = [
     ("401110", "New tyres of rubber"),
     ("090111", "Coffee, not roasted"),
@@ -51,7 +51,7 @@ type Catalogue = Vec<(String, String)>;
 /// The latencies of one kind of request.
 struct Row {
     name: &'static str,
-    /// On the first page, if it is a search.
+    /// The number of results on the first page, or `None` for writes.
     results: Option<usize>,
     /// Ascending, never empty.
     latencies: Vec<Duration>,
@@ -76,12 +76,12 @@ impl Row {
 struct Measured {
     rows: Vec<Row>,
     rebuild_s: f64,
-    /// The peak of resident memory during the searches, less what the idle node had.
+    /// Peak resident memory during the searches, minus the idle baseline.
     search_memory_mb: f64,
-    /// The same during the rebuild, with what the writes need.
+    /// Peak memory growth during the rebuild, including the concurrent writes.
     rebuild_memory_mb: f64,
     index_mb: u64,
-    /// The rebuilt index gave the same results.
+    /// Whether the rebuilt index returned the same results.
     same_results: bool,
 }
 
@@ -112,7 +112,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
     if measured.same_results {
         return Ok(Exit::Ok.into());
     }
-    eprintln!("portcullis: the rebuilt index gives other results");
+    eprintln!("portcullis: the rebuilt index returns different results");
     Ok(Exit::VerificationFailed.into())
 }
 
@@ -127,7 +127,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     let entries = written.await?;
     harness.step();
 
-    harness.set_message("the node builds its indexes");
+    harness.set_message("building indexes");
     node.start(harness, entries, within).await?;
     let newest = search(
         &connect(&node.address)?,
@@ -138,7 +138,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     let searches = searches(newest.first().context("the history is empty")?)?;
     harness.step();
 
-    // A new process, which holds no memory from the first build.
+    // Restart the node, so that memory left over from indexing does not affect the measurement.
     harness.set_message("searching");
     let pid = node.start(harness, entries, within).await?;
     let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
@@ -207,7 +207,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
     })
 }
 
-/// The first page, retried while the index is not ready.
+/// Returns the first page of results, retrying while the index is not ready.
 pub(super) async fn search(
     channel: &Channel,
     request: &pb::SearchInspectionsRequest,
@@ -225,9 +225,10 @@ pub(super) async fn search(
     }
 }
 
-/// Searches of the history that ends with `last`: selective ones, and the slowest kinds, with common terms and few results.
+/// Builds the queries for a history that ends with `last`. They include selective queries and the worst case: common
+/// terms with few results.
 fn searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::SearchInspectionsRequest)>> {
-    let inspection = last.inspection.as_ref().context("a result has an inspection")?;
+    let inspection = last.inspection.as_ref().context("the search result has no case")?;
     let (container, end) = (&inspection.equipment_id, inspection.announced_at_ms + 1);
     let any = || pb::SearchInspectionsRequest {
         until_ms: Some(end),
@@ -274,7 +275,7 @@ fn searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::Se
     Ok(searches)
 }
 
-/// One to three goods items; one container in a hundred is seized.
+/// Generates one to three goods items. One container in a hundred is seized.
 fn cargo(catalogue: &Catalogue, number: u64) -> Cargo {
     let random = Digest::of(&number.to_le_bytes()).0;
     let item = |(sequence, bytes): (u32, &[u8])| {

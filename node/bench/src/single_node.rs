@@ -1,4 +1,4 @@
-//! A cluster of one node whose history is written before it starts, for the benchmarks of its indexes.
+//! A single-node cluster with a pre-generated history, for the search and report benchmarks.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use super::restart::until;
 use super::system::System;
 use crate::args::NodesArgs;
 
-/// Node 1, the first system of a harness.
+/// Node 1 of the harness's first system.
 #[derive(Clone)]
 pub(super) struct SingleNode {
     pub(super) cluster: ClusterId,
@@ -22,14 +22,14 @@ pub(super) struct SingleNode {
     pub(super) data: PathBuf,
 }
 
-/// How far the resident memory of a process has risen.
+/// Tracks the growth of a process's resident memory.
 pub(super) struct MemoryGrowth {
     pid: u32,
     baseline_mb: f64,
 }
 
 impl SingleNode {
-    /// Configures the node without starting it. `set` overrides settings.
+    /// Configures the node without starting it. `overrides` holds `KEY=VALUE` settings.
     pub(super) fn configure(harness: &mut Harness, set: Vec<String>) -> anyhow::Result<Self> {
         let cluster = ClusterId(rand::random());
         let nodes = NodesArgs {
@@ -52,7 +52,7 @@ impl SingleNode {
         BTreeMap::from([(1, Member::new(self.address.clone()))])
     }
 
-    /// Starts a new process in place of any earlier one, waits until it has indexed `entries`, and returns its id.
+    /// Starts or restarts the node, waits until it has indexed `entries` entries, and returns its process ID.
     pub(super) async fn start(&self, harness: &mut Harness, entries: u64, timeout: Duration) -> anyhow::Result<u32> {
         let system = &mut harness.systems[0];
         system.stop().await;
@@ -63,14 +63,14 @@ impl SingleNode {
 }
 
 impl MemoryGrowth {
-    /// Resets the peak of the process to what is resident now.
+    /// Resets the process's peak memory counter, and uses its current resident memory as the baseline.
     pub(super) fn from_now(pid: u32) -> anyhow::Result<Self> {
         std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
         let baseline_mb = peak_mb(pid)?;
         Ok(Self { pid, baseline_mb })
     }
 
-    /// The peak since then, less the baseline.
+    /// Returns the peak growth over the baseline, in MB.
     pub(super) fn mb(&self) -> anyhow::Result<f64> {
         Ok((peak_mb(self.pid)? - self.baseline_mb).round())
     }

@@ -1,4 +1,4 @@
-//! Where the time of a commit goes: the leader's own counts, beside what the client sees.
+//! Breaks commit latency down by stage, using the leader's counters.
 
 use anyhow::Context;
 use portcullis_proto::v1 as pb;
@@ -8,24 +8,24 @@ use serde::Serialize;
 use super::grpc::connect;
 use super::system::{Kind, System};
 
-/// Mean times of the stages of a commit on the leader, microseconds.
+/// Mean duration of each commit stage on the leader, in microseconds.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Stages {
-    /// Clients at once.
+    /// The number of concurrent clients.
     pub(super) clients: u32,
     /// Commands in one entry of the Raft log, on average.
     pub(super) commands_per_entry: f64,
-    /// From the handler until the round is taken from the queue.
+    /// Time from the request handler until the batch is dequeued.
     pub(super) queue_us: f64,
-    /// Until a quorum has it on disk.
+    /// Time until a quorum has persisted the entry.
     pub(super) agree_us: f64,
-    /// Applying it.
+    /// Time to apply the entry.
     pub(super) apply_us: f64,
-    /// Until the handler is woken.
+    /// Time until the request handler is woken.
     pub(super) answer_us: f64,
 }
 
-/// The leader's counts at one moment; `None` for a system that has none.
+/// Reads the leader's stage counters. Returns `None` if the system has none.
 pub(super) async fn counts(system: &mut System) -> anyhow::Result<Option<pb::CommitStages>> {
     if system.kind == Kind::Etcd {
         return Ok(None);
@@ -37,7 +37,8 @@ pub(super) async fn counts(system: &mut System) -> anyhow::Result<Option<pb::Com
     Ok(status.into_inner().commit_stages)
 }
 
-/// What lies between two counts of the same leader. `None` when nothing was committed, or by another one.
+/// Computes the means between two readings of the same leader's counters. Returns `None` if nothing was committed, or
+/// if the counters decreased after a leader change.
 pub(super) fn between(clients: u32, before: &pb::CommitStages, after: &pb::CommitStages) -> Option<Stages> {
     let stage = |of: fn(&pb::CommitStages) -> Option<pb::StageTime>| {
         let (before, after) = (of(before).unwrap_or_default(), of(after).unwrap_or_default());

@@ -1,4 +1,5 @@
-//! `bench standby`: the bytes sent to a standby that catches up over a slow link, against those on an unlimited link.
+//! `bench standby`: compares the bytes sent to a standby that catches up over a slow link with the bytes sent over an
+//! unlimited link.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -31,12 +32,11 @@ use crate::args::StandbyBenchArgs;
 const VOTER: u64 = 1;
 const STANDBY: u64 = 2;
 const SCANNER: &str = "bench";
-/// In each direction.
 const DELAY: Duration = Duration::from_millis(20);
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CONCURRENT_ANNOUNCEMENTS: usize = 32;
-/// The vendor's own file of each scan.
+/// Size of each scan's raw vendor file.
 const RAW_BYTES: usize = 1_000_000;
 
 #[derive(Serialize)]
@@ -103,7 +103,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyh
     Ok(Exit::Ok.into())
 }
 
-/// Starts a new cluster, writes the backlog while its standby is down, and measures the standby's return.
+/// Starts a new cluster, writes a backlog while the standby is down, then restarts the standby and measures its
+/// catch-up.
 async fn measure(
     harness: &mut Harness,
     args: &StandbyBenchArgs,
@@ -143,7 +144,7 @@ async fn measure(
     measured
 }
 
-/// Writes only the keys that differ from the defaults, because an older binary refuses newer ones.
+/// Writes a node's configuration with only the non-default keys, because an older binary rejects newer keys.
 fn configure(
     program: &Path,
     dir: &Path,
@@ -165,7 +166,8 @@ fn configure(
     Ok(Server::new(id, listen.to_string(), log, program.to_owned(), arguments))
 }
 
-/// Starts the standby, and waits until it has the log, the personal records and the readings from before its start.
+/// Starts the standby, and waits until it has replicated all log entries, personal records and readings written before
+/// it started.
 async fn catch_up(system: &mut System, client: &Client, link: &Link, within: Duration) -> anyhow::Result<CatchUp> {
     let (start, before) = (Instant::now(), link.bytes_to_standby());
     let standby = system.server(STANDBY)?;
@@ -208,7 +210,7 @@ fn container(series: Series, number: u64) -> String {
     String::from_utf8_lossy(&series.container(number)).into_owned()
 }
 
-/// The files are noise, so that nothing is compressed or stored only once.
+/// Submits scans with random contents, which cannot be compressed or deduplicated.
 async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
     let define = pb::DefineScannerRequest {
         context: Some(demo_context("scanner")),

@@ -1,4 +1,4 @@
-//! `bench stream`: announcements in batches over a stream.
+//! `bench stream`: measures batched announcements over a gRPC stream.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -25,14 +25,14 @@ use super::stages;
 use super::system::{Kind, System};
 use crate::args::{ClientArgs, StreamArgs, Target};
 
-/// Clients of the system beside ours, which has no stream for writes of their own.
+/// etcd has no streaming writes, so it is measured with this many unary clients.
 const CLIENTS_BESIDE: u32 = 256;
-/// Their connections, as many as `bench commit` takes.
+/// Matches the default of `bench commit`.
 const CONNECTIONS_BESIDE: u32 = 4;
-/// Tag of field 1 as a varint: the batch's number.
+/// Protobuf tag of the batch number: field 1, varint.
 const NUMBER_TAG: u8 = 1 << 3;
 
-/// Batches of announcements.
+/// Generates batches of announcements.
 struct Submit {
     template: Template,
     batch: u64,
@@ -49,7 +49,8 @@ impl Submit {
             }],
         };
         Self {
-            // A request without a number is its submissions; those of several requests one after the other are one request.
+            // A batch number of zero is not encoded, and protobuf merges concatenated messages. Repeating this template
+            // therefore builds one request with many submissions.
             template: Template::new(&one, series),
             batch: u64::from(batch),
             next: Cell::new(0),
@@ -82,14 +83,14 @@ impl Exchange for Submit {
     fn answer(&self, answer: Bytes) -> Result<(u64, Option<(u64, String)>), String> {
         let answer = pb::SubmitResponse::decode(answer).map_err(|error| error.to_string())?;
         if answer.results.len() as u64 != self.batch {
-            return Err(format!("{} answers to {} commands", answer.results.len(), self.batch));
+            return Err(format!("{} results for {} commands", answer.results.len(), self.batch));
         }
         let mut failed = None;
         for result in &answer.results {
             let well = match &result.result {
                 Some(Answer::Announced(announced)) => commit::is_new(announced),
                 Some(Answer::Failure(failure)) => Err(failure.message.clone()),
-                _ => Err("an answer to something else".to_owned()),
+                _ => Err("unexpected result type".to_owned()),
             };
             if let Err(why) = well {
                 failed.get_or_insert((0, why)).0 += 1;
@@ -99,7 +100,7 @@ impl Exchange for Submit {
     }
 }
 
-/// Measures.
+/// Runs `bench stream`.
 pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
     harness.start_progress(u64::from(args.pace.rounds) * args.other.systems());
     harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;

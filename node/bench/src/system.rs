@@ -1,4 +1,4 @@
-//! The systems under test: clusters of server processes, ours or another, or ours that runs already.
+//! The systems under test: a Portcullis or etcd cluster started by the benchmark, or an existing Portcullis cluster.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,27 +18,21 @@ use super::grpc::connect;
 use super::{cpu, etcd};
 use crate::args::{ClientArgs, NodesArgs, Target};
 
-/// A cluster that is not ready after this time has failed.
 const READY_WITHIN: Duration = Duration::from_secs(30);
-/// Longest time of a status call.
 const CALL_WITHIN: Duration = Duration::from_secs(1);
 
-/// A node that has not caught up after this time has failed.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(60);
-/// Replicas that differ for longer do not agree.
+/// Replicas that still differ after this long are reported as diverged.
 const AGREE_WITHIN: Duration = Duration::from_secs(15);
 
-/// Which system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// Ours.
     Portcullis,
-    /// etcd.
     Etcd,
 }
 
 impl Kind {
-    /// Its name in results.
+    /// Returns the name shown in results.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Portcullis => "portcullis",
@@ -50,21 +44,21 @@ impl Kind {
 /// A cluster under test.
 pub(super) struct System {
     pub(super) kind: Kind,
-    /// Where its nodes are reached, by id.
+    /// Node addresses, by node ID.
     pub(super) addresses: BTreeMap<u64, String>,
-    /// Its processes; none if it was running before.
+    /// The node processes. Empty for an existing cluster.
     pub(super) servers: BTreeMap<u64, Server>,
-    /// What its nodes and this process are known by.
+    /// The mTLS certificates of the nodes and of this process.
     certificates: Option<Certificates>,
 }
 
 impl System {
-    /// Our nodes, laid out in `dir`.
+    /// Configures a Portcullis cluster in `dir`.
     pub(super) fn portcullis(dir: &Path, args: &NodesArgs, actors: bool) -> anyhow::Result<Self> {
         Self::portcullis_of(dir, args, actors, ClusterId(rand::random()))
     }
 
-    /// Our nodes of a given cluster, laid out in `dir`: node 1 has its data in `node-1/data`.
+    /// Configures a Portcullis cluster with the given ID in `dir`. Node 1 stores its data in `node-1/data`, and so on.
     pub(super) fn portcullis_of(
         dir: &Path,
         args: &NodesArgs,
@@ -92,13 +86,13 @@ impl System {
         })
     }
 
-    /// etcd, laid out in `dir`, with its defaults but for what `flags` say.
+    /// Configures an etcd cluster in `dir`. `flags` override etcd's defaults.
     pub(super) fn etcd(dir: &Path, program: &Path, nodes: u32, flags: &[String]) -> anyhow::Result<Self> {
         let program = etcd::find(program)?;
         Ok(Self::of(Kind::Etcd, etcd::lay_out(dir, &program, nodes, flags)?))
     }
 
-    /// A cluster of ours that runs already. Its nodes' ids are not known; they are counted from 1.
+    /// Wraps a running Portcullis cluster. The real node IDs are unknown, so the endpoints are numbered from 1.
     pub(super) fn existing(endpoints: &[String]) -> Self {
         let addresses = (1..).zip(endpoints.iter().cloned()).collect();
         Self {
@@ -109,7 +103,6 @@ impl System {
         }
     }
 
-    /// A system of these processes.
     pub(super) fn of(kind: Kind, servers: BTreeMap<u64, Server>) -> Self {
         Self {
             kind,
@@ -122,10 +115,10 @@ impl System {
         }
     }
 
-    /// Starts its processes and waits until it serves.
+    /// Starts the nodes and waits until the cluster is ready.
     ///
     /// # Errors
-    /// When it does not in time, or a process ends.
+    /// Fails on timeout or if a node exits.
     pub(super) async fn start(&mut self) -> anyhow::Result<()> {
         for server in self.servers.values_mut() {
             server.start()?;
@@ -137,10 +130,10 @@ impl System {
         self.ready().await.map(drop)
     }
 
-    /// Waits until every node is up and a leader is known to all, and returns the leader's id.
+    /// Waits until all nodes are up and agree on a leader, and returns the leader's ID.
     ///
     /// # Errors
-    /// When that does not happen in time, or a process has ended.
+    /// Fails on timeout or if a node exits.
     pub(super) async fn ready(&mut self) -> anyhow::Result<u64> {
         if self.kind == Kind::Etcd {
             return etcd::ready(&mut self.servers).await;
@@ -158,10 +151,10 @@ impl System {
         }
     }
 
-    /// Notices processes that have ended by themselves.
+    /// Checks that no node has exited unexpectedly.
     ///
     /// # Errors
-    /// Names the first of them.
+    /// Fails with the ID and exit status of the first such node.
     pub(super) fn look_after(&mut self) -> anyhow::Result<()> {
         for server in self.servers.values_mut() {
             if let Some(status) = server.ended()? {
@@ -176,9 +169,9 @@ impl System {
         Ok(())
     }
 
-    /// A node that does not lead.
+    /// Returns the ID of a follower.
     pub(super) fn follower(&self, leader: u64) -> anyhow::Result<u64> {
-        // Round and round, so that each has its turn.
+        // Pick the next ID after the leader, wrapping around, so that leadership transfers rotate through all nodes.
         let after = self.addresses.keys().find(|node| **node > leader);
         let first = self.addresses.keys().find(|node| **node != leader);
         after
@@ -194,10 +187,11 @@ impl System {
             .with_context(|| format!("there is no process of node {node}"))
     }
 
-    /// Waits until a node, or each of them, has applied what the leader has applied by now.
+    /// Waits until `node`, or every node if `None`, has applied everything that any node had applied at the time of the
+    /// call.
     ///
     /// # Errors
-    /// When that does not happen in time, or a process has ended.
+    /// Fails on timeout or if a node exits.
     pub(super) async fn caught_up(&mut self, node: Option<u64>) -> anyhow::Result<()> {
         let deadline = Instant::now() + CAUGHT_UP_WITHIN;
         let mut target = 0;
@@ -226,7 +220,7 @@ impl System {
         }
     }
 
-    /// Whether all replicas come to hold the same, by the roots of their logs or the hashes of their stores.
+    /// Returns whether all replicas converge, comparing log roots for Portcullis and store hashes for etcd.
     pub(super) async fn replicas_agree(&self) -> anyhow::Result<bool> {
         if self.kind == Kind::Etcd {
             return etcd::replicas_agree(self.addresses.values()).await;
@@ -266,7 +260,7 @@ impl System {
         if leaders.iter().any(|(other, ..)| *other != leader) {
             bail!("the nodes disagree about the leader");
         }
-        // Of a cluster that was running, only the nodes given with --endpoint are known.
+        // For an existing cluster, only the nodes given with --endpoint are known.
         leaders
             .iter()
             .find(|(_, node, _)| *node == leader)
@@ -276,7 +270,6 @@ impl System {
             })
     }
 
-    /// Where a node is reached.
     pub(super) fn address(&self, node: u64) -> anyhow::Result<&str> {
         let address = self.addresses.get(&node);
         address
@@ -284,7 +277,7 @@ impl System {
             .with_context(|| format!("there is no node {node}"))
     }
 
-    /// Connections as the clients of a measurement use them.
+    /// Creates the connections that the benchmark clients share.
     pub(super) fn connections(&self, leader: u64, args: &ClientArgs, clients: u32) -> anyhow::Result<Vec<Channel>> {
         let to: Vec<&String> = match args.target {
             Target::Leader => self.addresses.get(&leader).into_iter().collect(),
@@ -297,7 +290,7 @@ impl System {
             .collect()
     }
 
-    /// Processor time that its processes have used; none if they are not ours to look at.
+    /// Returns the total CPU time of the nodes, or `None` if the benchmark did not start them.
     pub(super) fn cpu(&self) -> Option<Duration> {
         if self.servers.is_empty() {
             return None;
@@ -305,13 +298,13 @@ impl System {
         self.servers.values().filter_map(Server::pid).map(cpu::used).sum()
     }
 
-    /// Ends its processes.
+    /// Stops the node processes.
     pub(super) async fn stop(&mut self) {
         stop_all(self.servers.values_mut()).await;
     }
 }
 
-/// What one of our nodes says about itself, if it answers.
+/// Returns the status of a Portcullis node, or `None` if it does not respond.
 pub(super) async fn status_of(address: &str) -> Option<pb::GetNodeStatusResponse> {
     let mut client = ClusterServiceClient::new(connect(address).ok()?);
     let call = client.get_node_status(pb::GetNodeStatusRequest {});

@@ -1,15 +1,15 @@
-//! What a load counts: answers in the measured time, and how long they took.
+//! Collects throughput, latency and failure statistics for a measurement window.
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use tokio::time::Instant;
 
-/// Longest latency that is told apart, microseconds.
+/// Upper bound of the latency histogram, in microseconds.
 const LONGEST_US: u64 = 600_000_000;
 
-/// Counts of one part of a measurement. Latencies are of everything that was due in the measured time, also if its answer
-/// came after it; the rate is of the answers that came within it.
+/// Statistics for one round. Latency covers every request that was due within the window, even if its response arrived
+/// later. Throughput counts only responses that arrived within the window.
 pub(super) struct Tally {
     pub(super) from: Instant,
     pub(super) until: Instant,
@@ -26,20 +26,20 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Nothing counted yet.
+    /// Creates an empty tally for the window `from..until`.
     pub(super) fn new(from: Instant, until: Instant) -> Self {
         Self {
             from,
             until,
             in_time: 0,
             latencies_us: Histogram::new_with_bounds(1, LONGEST_US, 3)
-                .unwrap_or_else(|_| unreachable!("bounds and digits are allowed")),
+                .unwrap_or_else(|_| unreachable!("the bounds and precision are valid")),
             failed: 0,
             first_failure: None,
         }
     }
 
-    /// `count` good answers at once, to what was due at `due`.
+    /// Records `count` successful commands that were due at `due` and completed at `done`.
     pub(super) fn answer(&mut self, due: Instant, done: Instant, count: u64) {
         if done >= self.from && done < self.until {
             self.in_time += count;
@@ -51,55 +51,54 @@ impl Tally {
         }
     }
 
-    /// Something that was seen at `at` and took so long.
+    /// Records an operation that completed at `at` with a known latency.
     pub(super) fn took(&mut self, at: Instant, long: Duration) {
         self.in_time += u64::from(at >= self.from && at < self.until);
         let us = u64::try_from(long.as_micros()).unwrap_or(LONGEST_US);
         self.latencies_us.saturating_record(us.max(1));
     }
 
-    /// `count` requests without the answer they should have had.
+    /// Records `count` failed requests. Only the first error is retained.
     pub(super) fn failed(&mut self, count: u64, why: String) {
         self.failed += count;
         self.first_failure.get_or_insert(why);
     }
 
-    /// Takes in what another one counted over the same time.
+    /// Merges another tally for the same window.
     pub(super) fn add(&mut self, other: Self) {
         self.in_time += other.in_time;
-        // Both have the same bounds, so that nothing is out of them.
+        // Cannot fail, because both histograms have the same bounds.
         let _ = self.latencies_us.add(&other.latencies_us);
         if let Some(why) = other.first_failure {
             self.failed(other.failed, why);
         }
     }
 
-    /// How many good answers came in the measured time.
+    /// Returns the number of successes within the window.
     pub(super) fn answered(&self) -> u64 {
         self.in_time
     }
 
-    /// How many requests failed.
+    /// Returns the number of failed requests.
     pub(super) fn failures(&self) -> u64 {
         self.failed
     }
 
-    /// Why the first of them did.
+    /// Returns the error of the first failed request.
     pub(super) fn first_failure(&self) -> &str {
         self.first_failure.as_deref().unwrap_or("none failed")
     }
 
-    /// Good answers a second.
+    /// Returns the number of successes per second.
     pub(super) fn per_second(&self) -> f64 {
         self.in_time as f64 / self.measured().as_secs_f64()
     }
 
-    /// A latency in microseconds by its quantile, from 0 to 1.
+    /// Returns the latency at `quantile` (0 to 1), in microseconds.
     pub(super) fn latency_us(&self, quantile: f64) -> u64 {
         self.latencies_us.value_at_quantile(quantile)
     }
 
-    /// The longest latency, microseconds.
     pub(super) fn longest_us(&self) -> u64 {
         self.latencies_us.max()
     }

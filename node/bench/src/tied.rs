@@ -1,5 +1,5 @@
-//! Runs a server of somebody else so that it ends with the process that measures it, however that ends: our own nodes watch
-//! their standard input for that, others cannot be expected to.
+//! Runs a third-party server so that it dies with the benchmark process, however that process exits. Portcullis nodes
+//! do not need this, because they watch their standard input.
 
 use std::convert::Infallible;
 use std::ffi::OsString;
@@ -9,15 +9,15 @@ use std::process::Command;
 use anyhow::{Context, bail};
 use rustix::process::{Signal, getppid, set_parent_process_death_signal};
 
-/// Becomes the command. The kernel kills it when the process `to`, which must have started this one, ends.
+/// Replaces this process with `command`. The kernel kills it when the parent process `parent_pid` exits.
 ///
 /// # Errors
-/// When the command cannot be run, or `to` is gone already.
+/// Fails if the command cannot be executed, or `parent_pid` is not the live parent of this process.
 pub(super) fn run(to: u32, command: &[OsString]) -> anyhow::Result<Infallible> {
-    set_parent_process_death_signal(Some(Signal::KILL)).context("tying a process to its parent")?;
-    // Whoever was gone before the line above sends no signal any more.
+    set_parent_process_death_signal(Some(Signal::KILL)).context("setting the parent death signal")?;
+    // No signal is sent if the parent exited before the call above.
     if getppid().map(|pid| pid.as_raw_nonzero().get().unsigned_abs()) != Some(to) {
-        bail!("process {to} did not start this one, or has ended");
+        bail!("process {to} is not the parent process, or has exited");
     }
     let (program, arguments) = command.split_first().context("no command")?;
     let error = Command::new(program).args(arguments).exec();

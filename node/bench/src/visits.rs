@@ -1,5 +1,5 @@
-//! What honest actors ask of the ledger for one container after the other, from the announcement to the departure, without any
-//! devices. Whoever runs it applies the commands.
+//! Generates the ledger commands that the actors would send for each container, from announcement to departure, without
+//! any devices. The caller applies the commands.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use portcullis_driver::{LedgerDriver, build};
 
 use super::body::Series;
 
-/// What the first policy wants to know of every laden container.
+/// The evidence that the initial policy requires for every laden container.
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
 
 pub(super) fn refused(refusal: Refusal) -> anyhow::Error {
@@ -33,19 +33,18 @@ pub(super) fn apply(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Res
     Ok(())
 }
 
-/// Containers on their way through a port with one terminal.
+/// Generates commands for container visits at a single terminal.
 pub(super) struct Visits {
     series: Series,
     terminal: TerminalId,
     requests: u64,
     readings: u64,
     sequences: BTreeMap<ActorKey, u64>,
-    /// What a sensor brings under this number.
+    /// Generates raw sensor data for a reading sequence number.
     content: fn(u64) -> Bytes,
 }
 
 impl Visits {
-    /// Nobody has come yet.
     pub(super) fn new(content: fn(u64) -> Bytes) -> anyhow::Result<Self> {
         Ok(Self {
             series: Series::random(),
@@ -57,7 +56,7 @@ impl Visits {
         })
     }
 
-    /// Defines lanes 1 to `lanes` and gives every actor a home.
+    /// Returns the commands that define lanes 1 to `lanes` and place every actor.
     pub(super) fn equip(&mut self, lanes: u32) -> anyhow::Result<Vec<CommandBody>> {
         let mut commands = Vec::new();
         for lane in (1..=lanes).map(LaneId) {
@@ -70,12 +69,12 @@ impl Visits {
         Ok(commands)
     }
 
-    /// The container of this number.
+    /// Returns the container ID for visit `number`.
     pub(super) fn container(&self, number: u64) -> anyhow::Result<EquipmentId> {
         Ok(EquipmentId::new(std::str::from_utf8(&self.series.container(number))?)?)
     }
 
-    /// A container is coming.
+    /// Returns a command that announces a container with default goods.
     pub(super) fn announce(&mut self, equipment: EquipmentId) -> anyhow::Result<CommandBody> {
         let computers = GoodsItem {
             sequence: 1,
@@ -87,7 +86,7 @@ impl Visits {
         self.announce_goods(equipment, vec![computers])
     }
 
-    /// A container with these goods is coming.
+    /// Returns a command that announces a container with the given goods.
     pub(super) fn announce_goods(
         &mut self,
         equipment: EquipmentId,
@@ -102,7 +101,8 @@ impl Visits {
         self.external(ExternalBody::Announce(announcement))
     }
 
-    /// What comes next for a container that goes over `lane`, and the readings that it rests on.
+    /// Returns the next command for a container routed through `lane`, and the raw readings that the command
+    /// references.
     pub(super) fn next(
         &mut self,
         ledger: &Ledger,
@@ -148,7 +148,7 @@ impl Visits {
                 self.actor(ledger, ActorKey::Lane(lane), record)
             }
             Stage::InPass { .. } => {
-                let (policy, _) = ledger.policy().context("a founded cluster has a policy")?;
+                let (policy, _) = ledger.policy().context("the cluster has no policy")?;
                 self.actor(ledger, fusion, build::conclusion(ledger, case, policy))
             }
             Stage::UnderReview | Stage::Held => self.external(ExternalBody::Adjudicate {
@@ -189,7 +189,7 @@ impl Visits {
         }
     }
 
-    /// Something that is asked from outside.
+    /// Wraps `body` in a client command with a new request ID.
     pub(super) fn external(&mut self, body: ExternalBody) -> anyhow::Result<CommandBody> {
         self.requests += 1;
         Ok(CommandBody::External(ExternalCommand {

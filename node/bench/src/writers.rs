@@ -1,5 +1,5 @@
-//! Writers that keep on under faults: each writes one thing after the other and repeats a write, under the same request id and
-//! at another node, until it is acknowledged. What was acknowledged is kept, so that it can be looked for at the end.
+//! Clients that keep writing during faults. Each sends one write at a time and retries it on the next node, with the
+//! same request ID, until it is acknowledged. Acknowledged writes are recorded for verification at the end.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -17,41 +17,37 @@ use super::grpc::{connect, unary};
 use super::load::Operation as _;
 use super::system::System;
 
-/// Before a write is tried elsewhere.
+/// Delay before retrying on the next node.
 const BETWEEN_TRIES: Duration = Duration::from_millis(2);
 
-/// How writers behave.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Manner {
     pub(super) writers: u32,
-    /// After each acknowledged write.
+    /// Delay after each acknowledged write.
     pub(super) pause: Duration,
-    /// No answer after this time is a failed try.
     pub(super) try_within: Duration,
 }
 
-/// An acknowledged write.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Acknowledged {
-    /// Its number, and so its request id.
+    /// The request number, which determines the request ID.
     pub(super) number: u64,
-    /// When the try began that was answered.
+    /// When the successful attempt started.
     pub(super) tried: Instant,
-    /// When it was answered.
     pub(super) at: Instant,
 }
 
-/// What writers have written.
+/// The outcome of all writes in a run.
 pub(super) struct Written {
-    /// Whose requests they were.
+    /// The series that the requests belong to.
     pub(super) series: Series,
-    /// In the order of the answers.
+    /// In order of acknowledgement.
     pub(super) acknowledged: Vec<Acknowledged>,
     /// Writes that were never acknowledged.
     pub(super) given_up: u64,
 }
 
-/// Writers at work.
+/// A handle to the running writer tasks.
 pub(super) struct Writers {
     shared: Rc<Shared>,
     tasks: JoinSet<()>,
@@ -67,7 +63,7 @@ struct Shared {
 }
 
 impl Writers {
-    /// Starts them; they begin at different nodes.
+    /// Spawns the writers, spread across the nodes.
     pub(super) fn start(system: &System, manner: Manner) -> anyhow::Result<Self> {
         let shared = Rc::new(Shared {
             write: Write::new(system.kind),
@@ -89,15 +85,15 @@ impl Writers {
         Ok(Self { shared, tasks })
     }
 
-    /// How many writes are acknowledged.
+    /// Returns the number of acknowledged writes.
     pub(super) fn count(&self) -> usize {
         self.shared.acknowledged.borrow().len()
     }
 
-    /// Waits until something is so about the acknowledged writes from position `from` on, looking at each new one.
+    /// Polls `check` with the acknowledged writes from index `from` onwards, until it returns `Some`.
     ///
     /// # Errors
-    /// When nothing is so within `within`.
+    /// Fails after `max_wait`.
     pub(super) async fn wait<T>(
         &self,
         from: usize,
@@ -120,7 +116,7 @@ impl Writers {
         }
     }
 
-    /// Tries that failed so far, and why the first did.
+    /// Returns the number of failed attempts and the first error.
     pub(super) fn failed_tries(&self) -> (u64, Option<String>) {
         (
             self.shared.failed_tries.get(),
@@ -128,7 +124,7 @@ impl Writers {
         )
     }
 
-    /// Lets each finish its write, in the time given.
+    /// Stops the writers, waiting up to `max_wait` for in-flight writes.
     pub(super) async fn stop(mut self, within: Duration) -> Written {
         self.shared.stop.set(true);
         let _ = timeout(within, async { while self.tasks.join_next().await.is_some() {} }).await;

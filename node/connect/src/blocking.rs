@@ -1,11 +1,11 @@
-//! Conversions that may take long enough to delay a heartbeat.
+//! Keeps slow message conversions from blocking other tasks, such as heartbeats.
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Smaller messages are converted in less time than it takes to hand over a thread.
+/// Below this size, a conversion costs less than `block_in_place` does.
 pub(crate) const LARGE_BYTES: usize = 64 << 10;
 
-/// Runs `work`. If it is `slow`, the other tasks of this thread first move to another one.
+/// Runs `work`, using `block_in_place` if `slow` is set and the runtime is multi-threaded.
 pub(crate) fn run<T>(slow: bool, work: impl FnOnce() -> T) -> T {
     match slow && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread {
         true => tokio::task::block_in_place(work),

@@ -16,10 +16,10 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::response;
 
-/// Messages quote the request, and travel in a header inside the node.
+/// Error messages are truncated because they quote the request and pass through a gRPC header inside the node.
 const TEXT_CHARS_MAX: usize = 300;
 
-/// The descriptors of `google.rpc`, for the readable copy of each detail.
+/// The `google.rpc` descriptors, used to render the `debug` field of each error detail.
 static DETAILS: LazyLock<DescriptorPool> = LazyLock::new(|| {
     let mut pool = DescriptorPool::global();
     pool.decode_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
@@ -27,7 +27,7 @@ static DETAILS: LazyLock<DescriptorPool> = LazyLock::new(|| {
     pool
 });
 
-/// Why a request did not reach a method. Each has an HTTP status of its own.
+/// The reason a request was rejected before reaching a method. Each variant has its own HTTP status.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Rejection {
     CrossOrigin,
@@ -74,12 +74,12 @@ impl Rejection {
     }
 }
 
-/// A request that cannot be read. `field` may be empty.
+/// Returns an `INVALID_ARGUMENT` status for a malformed request. `field` may be empty.
 pub(crate) fn invalid(field: &str, why: &str) -> Status {
     refused(Code::InvalidArgument, "INVALID_ARGUMENT", field, why)
 }
 
-/// A status in the form that the node's handlers give to a refusal.
+/// Builds a refusal status in the same format as the node's handlers.
 fn refused(code: Code, reason: &str, field: &str, why: &str) -> Status {
     let cut = |text: &str| text.chars().take(TEXT_CHARS_MAX).collect::<String>();
     let (field, why) = (cut(field), cut(why));
@@ -124,8 +124,8 @@ fn connect_code(code: Code) -> (&'static str, StatusCode) {
     )
 }
 
-/// The body of an error. Besides the fields of the protocol it has `reason`, `field` and `outcome`, so that a script need not
-/// search the details. A failed write that is not known to be refused has the outcome `unknown`.
+/// Builds the JSON body of an error. Adds `reason`, `field` and `outcome` to the standard Connect fields, so that
+/// scripts need not parse the details. A failed write has the outcome `unknown` unless it was definitely refused.
 pub(crate) fn body(status: &Status, is_write: bool) -> Value {
     let details = tonic_types::Status::decode(status.details())
         .unwrap_or_default()
@@ -165,7 +165,7 @@ pub(crate) fn body(status: &Status, is_write: bool) -> Value {
     json
 }
 
-/// The response for a failed call.
+/// Builds the HTTP response for a failed call.
 pub(crate) fn respond(status: &Status, is_write: bool) -> Response<Body> {
     let body = body(status, is_write);
     let mut rejections = Rejection::ALL.into_iter().map(Rejection::codes);

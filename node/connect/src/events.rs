@@ -1,4 +1,4 @@
-//! `InspectionService.Watch` as server-sent events.
+//! Serves `InspectionService.Watch` as server-sent events.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -22,19 +22,20 @@ use crate::json::{POOL, event_json, to_json};
 use crate::node::Node;
 use crate::response;
 
-/// Where the events are.
+/// The HTTP path of the event stream.
 pub(crate) const PATH: &str = "/events";
-/// The method that provides them.
+/// The gRPC method behind the event stream.
 pub(crate) const WATCH: &str = "/portcullis.v1.InspectionService/Watch";
-/// The method sends a bookmark every second. One is passed on after this many without an event between them.
+/// `Watch` sends a bookmark every second. On an idle stream, one in this many is forwarded as a keep-alive.
 const BOOKMARKS_PER_KEEP_ALIVE: u32 = 5;
-/// A node that stays unready for this many bookmarks sends an `EventSource` away. An election takes less time.
+/// An `EventSource` is disconnected once the node has been unready for this many bookmarks, which is longer than an
+/// election takes.
 const BOOKMARKS_WHILE_UNREADY: u32 = 4;
 /// The shortest delay before a client reconnects.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const CONTENT_TYPE: &str = "text/event-stream";
 
-/// Opens the stream. The timeout limits that alone, not the stream's life.
+/// Opens the stream. `timeout` applies only to opening it, not to its lifetime.
 pub(crate) async fn open(services: impl Services, request: Parts, timeout: Duration) -> Result<Messages, Status> {
     let message = std::future::ready(watch_request(&request).map(|watch| watch.encode_to_vec()));
     grpc::call(services, request, WATCH, timeout, message).await
@@ -43,7 +44,7 @@ pub(crate) async fn open(services: impl Services, request: Parts, timeout: Durat
 /// The client of one stream.
 pub(crate) struct Subscriber {
     node: Arc<dyn Node>,
-    /// An `EventSource` reconnects when a stream ends, but gives up for good on any status other than 200.
+    /// An `EventSource` reconnects when a stream ends, but stops permanently on any status other than 200.
     is_event_source: bool,
     is_http1: bool,
     last_id: Option<String>,
@@ -69,7 +70,7 @@ impl Subscriber {
         };
         let mut response = response::unbuffered(CONTENT_TYPE, body);
         if is_http1 {
-            // On a new connection, a TCP load balancer can pick another node.
+            // Force a new connection on reconnect, so that a TCP load balancer can pick another node.
             response
                 .headers_mut()
                 .insert("connection", HeaderValue::from_static("close"));
@@ -100,7 +101,7 @@ impl Subscriber {
     fn error_event(&self, status: &Status) -> String {
         let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
         let delay = delay.unwrap_or_default().max(RETRY_MIN).as_millis();
-        // An event without an id, as the first of a stream, can make a client forget its position.
+        // Repeat the last ID: some clients lose their position if the first event of a stream has no ID.
         let id = self
             .last_id
             .as_ref()
@@ -116,7 +117,7 @@ impl Subscriber {
         let events = Events {
             subscriber: self,
             messages,
-            // The first bookmark is passed on, so that the client has a position at once.
+            // Forward the first bookmark, so that the client gets a resume position immediately.
             skipped: BOOKMARKS_PER_KEEP_ALIVE,
             unready: 0,
         };
@@ -134,14 +135,15 @@ impl Subscriber {
 struct Events {
     subscriber: Subscriber,
     messages: Messages,
-    /// Bookmarks since anything was sent.
+    /// Bookmarks skipped since the last message was sent.
     skipped: u32,
     /// Bookmarks since the node was last ready.
     unready: u32,
 }
 
 impl Events {
-    /// Keep-alives from a partitioned node would hide that the others go on deciding.
+    /// Fails if the node has been unready for too long. Otherwise, keep-alives from a partitioned node would hide that
+    /// the client is missing events.
     fn check_readiness(&mut self) -> Result<(), Status> {
         self.unready = if self.subscriber.node.is_ready() {
             0
@@ -156,7 +158,7 @@ impl Events {
         }
     }
 
-    /// The text of the next server-sent event.
+    /// Returns the text of the next server-sent event.
     async fn next(&mut self) -> Result<Option<String>, Status> {
         let internal = |error: &dyn std::error::Error| Status::internal(error.to_string());
         while let Some(message) = self.messages.next().await? {
@@ -183,10 +185,10 @@ impl Events {
     }
 }
 
-/// The message whose fields are the query parameters.
+/// Returns the descriptor of `WatchRequest`, whose fields are the query parameters.
 pub(crate) fn parameters() -> MessageDescriptor {
     POOL.get_message_by_name("portcullis.v1.WatchRequest")
-        .expect("it is part of the API")
+        .expect("WatchRequest is part of the API")
 }
 
 fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
@@ -207,7 +209,7 @@ fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
         }
     }
     let mut message = DynamicMessage::new(descriptor.clone());
-    // One at a time, so that an error names its parameter.
+    // Parse the parameters separately, so that an error identifies the invalid one.
     for (name, value) in fields {
         let one = DynamicMessage::deserialize(descriptor.clone(), json!({ name.as_str(): value }));
         let one = one.map_err(|error| invalid(&name, &format!("expected a number of 0 or more: {error}")))?;
@@ -218,7 +220,7 @@ fn watch_request(request: &Parts) -> Result<pb::WatchRequest, Status> {
     let mut watch: pb::WatchRequest = message
         .transcode_to()
         .map_err(|error| Status::internal(error.to_string()))?;
-    // A client that reconnects repeats its first URL, including the start that it has since passed.
+    // A reconnecting client reuses its original URL, so `Last-Event-ID` must override the stale start position.
     if let Some(token) = request.headers.get("last-event-id").filter(|token| !token.is_empty()) {
         watch.resume_token = String::from_utf8_lossy(token.as_bytes()).into_owned();
         (watch.from_entry, watch.from_time_ms) = (None, None);

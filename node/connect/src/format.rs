@@ -16,12 +16,12 @@ use crate::error::{Rejection, invalid};
 use crate::grpc::PREFIX_BYTES;
 use crate::json;
 
-/// A body may be this many times as large as the largest message: JSON spells out names, and base64 adds a third.
+/// Ratio of the body size limit to the protobuf size limit. JSON includes field names, and base64 adds a third.
 const JSON_FACTOR: usize = 2;
 const UNARY: [&str; 2] = ["application/json", "application/proto"];
 const STREAMING: [&str; 2] = ["application/connect+json", "application/connect+proto"];
 
-/// How a request is encoded. Its response has the same content type.
+/// The encoding of a request. The response uses the same content type.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Format {
     pub(crate) content_type: &'static str,
@@ -39,7 +39,7 @@ pub(crate) fn is_streaming(headers: &HeaderMap) -> bool {
 }
 
 impl Format {
-    /// Refuses every content type that a web page could send without a CORS preflight.
+    /// Parses the request format. Rejects every content type that a web page could send without a CORS preflight.
     pub(crate) fn of(headers: &HeaderMap, streaming: bool) -> Result<Self, Status> {
         let (known, encoding) = match streaming {
             true => (STREAMING, "connect-content-encoding"),
@@ -66,7 +66,8 @@ impl Format {
             "" | "identity" => false,
             "gzip" => true,
             _ => {
-                // Connect asks for this code. The reason and the HTTP status are those of any unsupported format.
+                // The Connect protocol requires `Unimplemented` here. The reason and HTTP status match those of other
+                // unsupported formats.
                 let refusal = Rejection::UnsupportedMediaType.because("the only supported Content-Encoding is gzip");
                 let details = Bytes::copy_from_slice(refusal.details());
                 return Err(Status::with_details(Code::Unimplemented, refusal.message(), details));
@@ -79,7 +80,7 @@ impl Format {
         self.content_type.ends_with("json")
     }
 
-    /// Receives the request and returns it as protobuf, of at most `limit` bytes.
+    /// Reads the request body and converts it to protobuf of at most `limit` bytes.
     pub(crate) async fn read(self, descriptor: MessageDescriptor, body: Body, limit: usize) -> Result<Vec<u8>, Status> {
         let json_limit = limit.saturating_mul(JSON_FACTOR);
         let too_large = || {
@@ -116,7 +117,8 @@ impl Format {
             if self.is_json() {
                 content = json::read(descriptor, &content)?;
             } else if content.len() <= limit {
-                // The service would report a malformed message as an internal error, with an unknown outcome.
+                // Validate here, because the service would report a malformed message as an internal error with an
+                // unknown outcome.
                 DynamicMessage::decode(descriptor.clone(), content.as_slice()).map_err(|error| {
                     invalid("", &format!("the body is not a binary {}: {error}", descriptor.name()))
                 })?;
@@ -149,7 +151,7 @@ impl Format {
         Ok(flags == 1)
     }
 
-    /// A protobuf message in the client's codec.
+    /// Converts an encoded protobuf message to the client's codec.
     pub(crate) fn write(self, descriptor: MessageDescriptor, message: Bytes) -> Result<Bytes, Status> {
         if !self.is_json() {
             return Ok(message);

@@ -1,4 +1,4 @@
-//! The gRPC call that stands for an HTTP request, inside the node.
+//! Makes the in-process gRPC call for an HTTP request.
 
 use std::convert::Infallible;
 use std::future::poll_fn;
@@ -14,7 +14,7 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
-/// The only headers that reach the services. Cookies are not among them, because browsers send those by themselves.
+/// The only headers forwarded to the services. Cookies are excluded because browsers send them automatically.
 const FORWARDED: [&str; 6] = [
     "authorization",
     "portcullis-background",
@@ -37,8 +37,8 @@ impl<S> Services for S where
 {
 }
 
-/// Calls the method at `path` on the connection of `request`. `message` is awaited only when a handler reads it, so the node
-/// neither receives nor parses the body of a caller that it does not admit.
+/// Calls the method at `path` with the connection details of `request`. `message` is awaited only when a handler reads
+/// it, so the body of a rejected caller is never read or parsed.
 pub(crate) async fn call(
     services: impl Services,
     request: Parts,
@@ -70,7 +70,7 @@ pub(crate) async fn call(
     })
 }
 
-/// The bytes before a message, which are the same in gRPC and in Connect's streams.
+/// Returns the frame header for a message. gRPC and Connect streams use the same framing.
 pub(crate) fn prefix(flags: u8, message: &[u8]) -> Vec<u8> {
     [
         &[flags][..],
@@ -90,7 +90,7 @@ pub(crate) struct Messages {
 }
 
 impl Messages {
-    /// The next message, or `None` after the last one.
+    /// Returns the next message, or `None` at the end of the stream.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             if let Some(mut length) = self.buffer.get(1..PREFIX_BYTES) {

@@ -1,4 +1,5 @@
-//! Messages of the API in the JSON mapping of protobuf: camelCase names, 64-bit integers as strings, bytes as base64.
+//! Converts API messages to and from protobuf's JSON mapping: camelCase names, 64-bit integers as strings, bytes as
+//! base64.
 
 use std::sync::LazyLock;
 
@@ -17,13 +18,13 @@ pub(crate) static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     DescriptorPool::decode(portcullis_proto::FILE_DESCRIPTOR_SET).expect("the build has checked the descriptors")
 });
 
-/// A message that cannot be written as JSON. This is a bug in the caller or in the node, never bad input.
+/// An error converting a message to JSON. It indicates a bug in the caller or the node, never bad input.
 #[derive(Debug, thiserror::Error)]
 pub enum JsonError {
     /// The API has no message of this name.
     #[error("the API has no message {0}")]
     UnknownMessage(String),
-    /// The bytes are not a message of that type.
+    /// The bytes do not decode as the named message type.
     #[error("cannot decode the message: {0}")]
     Decode(#[from] prost::DecodeError),
     /// The serializer failed.
@@ -31,7 +32,7 @@ pub enum JsonError {
     Write(#[from] serde_json::Error),
 }
 
-/// An event as the HTTP API returns it.
+/// Converts an event to the JSON used by the HTTP API.
 ///
 /// # Errors
 /// See [`JsonError`].
@@ -39,7 +40,8 @@ pub fn event_json(event: &pb::Event) -> Result<serde_json::Value, JsonError> {
     to_json("portcullis.v1.Event", event)
 }
 
-/// A message as the HTTP API returns it. `name` is its full protobuf name, such as `portcullis.v1.Event`.
+/// Converts a message to the JSON used by the HTTP API. `name` is its full protobuf name, such as
+/// `portcullis.v1.Event`.
 ///
 /// # Errors
 /// See [`JsonError`].
@@ -51,9 +53,9 @@ pub fn to_json(name: &str, message: &impl Message) -> Result<serde_json::Value, 
     Ok(message.serialize_with_options(serde_json::value::Serializer, &WRITTEN)?)
 }
 
-/// Encodes the message that a JSON text describes. An empty text is the empty message.
+/// Parses JSON into an encoded protobuf message. Empty input gives the empty message.
 pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>, Status> {
-    // Windows PowerShell writes both of these.
+    // Windows PowerShell writes UTF-8 with a byte order mark, or UTF-16.
     let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
     if text.starts_with(b"\xff\xfe") || text.starts_with(b"\xfe\xff") || text.iter().take(2).any(|byte| *byte == 0) {
         return Err(invalid("", "the body is UTF-16 or binary; send JSON in UTF-8"));
@@ -91,7 +93,7 @@ pub(crate) fn read(descriptor: MessageDescriptor, text: &[u8]) -> Result<Vec<u8>
     })
 }
 
-/// The JSON text, on one line, of an encoded message.
+/// Converts an encoded protobuf message to single-line JSON.
 pub(crate) fn write(descriptor: MessageDescriptor, encoded: &[u8]) -> Result<Vec<u8>, JsonError> {
     let mut text = Vec::with_capacity(encoded.len() * 2);
     let message = DynamicMessage::decode(descriptor, encoded)?;

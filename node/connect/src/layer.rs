@@ -1,4 +1,4 @@
-//! Routes HTTP requests for the API, and passes everything else on untouched.
+//! A tower layer that handles HTTP API requests and passes all others through unchanged.
 
 use std::convert::Infallible;
 use std::sync::{Arc, LazyLock, Once};
@@ -22,15 +22,17 @@ use crate::node::Node;
 use crate::{blocking, events, json, methods, openapi, origin, response, streaming, unary};
 
 const OPENAPI: &str = "/openapi.json";
-/// The server's own timeout answers in gRPC, which an HTTP client would read as an empty success. Ours has to come first.
+/// This layer must time out before the server does. The server's timeout produces a gRPC response, which an HTTP client
+/// would mistake for an empty success.
 const SHARE_OF_TIMEOUT: f64 = 0.95;
 
-/// Adds the HTTP API to gRPC services. It belongs outside their access checks: each request becomes one gRPC call.
+/// Adds the HTTP API to gRPC services by turning each request into one gRPC call. Apply it outside the access-control
+/// layers, so that they check those calls.
 #[derive(Clone)]
 pub struct ConnectLayer(Arc<dyn Node>);
 
 impl ConnectLayer {
-    /// For this node.
+    /// Creates the layer for `node`.
     pub fn new(node: impl Node) -> Self {
         Self(Arc::new(node))
     }
@@ -47,7 +49,7 @@ impl<S> Layer<S> for ConnectLayer {
     }
 }
 
-/// gRPC services that also answer JSON over HTTP.
+/// Wraps gRPC services to also serve JSON over HTTP.
 #[derive(Clone)]
 pub struct Connect<S> {
     node: Arc<dyn Node>,
@@ -97,7 +99,7 @@ async fn respond(
     });
     let timeout = timeout(&request.headers, node.call_timeout())?;
     let (activity, idle) = (Activity::default(), timeout.mul_f64(SHARE_OF_TIMEOUT));
-    // A client's own deadline includes the upload.
+    // Upload progress extends the default timeout, but not a deadline set by the client.
     let body = match request.headers.contains_key("connect-timeout-ms") {
         true => body,
         false => watch_body(body, &activity),
@@ -154,7 +156,7 @@ async fn respond(
     }
 }
 
-/// The client's timeout, or the node's if that is shorter.
+/// Returns the client's timeout, capped at `max_timeout`.
 fn timeout(headers: &HeaderMap, longest: Duration) -> Result<Duration, Status> {
     if headers.contains_key("grpc-timeout") {
         return Err(invalid("grpc-timeout", "use the header Connect-Timeout-Ms"));

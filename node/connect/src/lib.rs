@@ -1,7 +1,8 @@
-//! The API as JSON or protobuf over HTTP (Connect protocol), its OpenAPI description, and events as server-sent events.
+//! Serves the gRPC API over plain HTTP as JSON or protobuf (Connect protocol), along with an OpenAPI description and a
+//! server-sent event stream.
 //!
-//! [`ConnectLayer`] turns each HTTP request into one gRPC call on the same connection. Roles, rate limits and idempotency are
-//! therefore those of gRPC, and a new method needs no code here.
+//! Start with [`ConnectLayer`], which turns each HTTP request into one gRPC call on the same connection. Roles, rate
+//! limits and idempotency therefore work as in gRPC, and a new method needs no code here.
 
 mod blocking;
 mod error;

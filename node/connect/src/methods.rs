@@ -1,19 +1,19 @@
-//! The methods of the public API, from its descriptors.
+//! Looks up the methods of the public API in the protobuf descriptors.
 
 use prost_reflect::MethodDescriptor;
 
 use crate::json::POOL;
 
-/// The start of every public method's path. The package between nodes, `portcullis.internal.v1`, does not match it.
+/// The path prefix of all public methods. It excludes the node-to-node package `portcullis.internal.v1`.
 pub(crate) const PREFIX: &str = "/portcullis.v1.";
 
-/// Every public method, including streams.
+/// Returns all public methods, including streaming ones.
 pub(crate) fn all() -> Vec<MethodDescriptor> {
     let services = POOL.services().filter(|one| one.package_name() == "portcullis.v1");
     services.flat_map(|one| one.methods().collect::<Vec<_>>()).collect()
 }
 
-/// The public method that a path names.
+/// Returns the public method with the given path.
 pub(crate) fn at(path: &str) -> Option<MethodDescriptor> {
     let (service, name) = path.strip_prefix(PREFIX)?.split_once('/')?;
     let service = POOL.get_service_by_name(&format!("portcullis.v1.{service}"))?;
@@ -28,7 +28,7 @@ pub(crate) fn is_unary(method: &MethodDescriptor) -> bool {
     !method.is_client_streaming() && !method.is_server_streaming()
 }
 
-/// A write carries an idempotency key.
+/// Returns whether the method is a write. Writes have a `context` field, which holds the idempotency key.
 pub(crate) fn is_write(method: &MethodDescriptor) -> bool {
     method.input().get_field_by_name("context").is_some()
 }

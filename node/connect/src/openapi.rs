@@ -10,7 +10,7 @@ use crate::json::POOL;
 use crate::{events, methods};
 
 const CONTEXT: &str = "portcullis.v1.RequestContext";
-/// The schema of errors. The dot keeps it apart from the messages of the API.
+/// The dot prevents a collision with the schema names of API messages.
 const ERROR: &str = "connect.Error";
 const ABOUT: &str = "The unary methods of the gRPC API as JSON over HTTP (Connect protocol). 64-bit integers are strings and \
     bytes are base64. Requests may also use numbers, the snake_case names of the .proto files, and null for an absent field; \
@@ -100,7 +100,7 @@ fn error() -> Value {
         "required": ["code", "message", "details"],
         "properties": {
             "code": { "type": "string", "enum": CODES.map(|(_, name, _)| name) },
-            "message": text("What happened, for a person."),
+            "message": text("A human-readable description of the error."),
             "reason": text("A stable code, which `portcullis errors` explains."),
             "field": text("The field of the request that is wrong."),
             "outcome": {
@@ -137,10 +137,10 @@ fn short(full_name: &str) -> &str {
     full_name.strip_prefix("portcullis.v1.").unwrap_or(full_name)
 }
 
-/// The schemas that operations refer to, directly or not.
+/// Collects the schemas that operations reference, directly or indirectly.
 struct Schemas {
     named: Map<String, Value>,
-    /// By file and position in it.
+    /// Comments from the `.proto` files, by file name and descriptor path.
     comments: HashMap<(String, Vec<i32>), String>,
 }
 
@@ -169,7 +169,7 @@ impl Schemas {
     fn message(&mut self, message: &MessageDescriptor) -> Value {
         let name = short(message.full_name());
         if !self.named.contains_key(name) {
-            // A message may contain itself.
+            // Insert a placeholder first, so that recursive messages terminate.
             self.named.insert(name.to_owned(), Value::Null);
             let fields = message.fields();
             let properties: Map<_, _> = fields

@@ -1,8 +1,8 @@
-//! Keeps out web pages of other origins.
+//! Rejects cross-origin browser requests.
 //!
-//! A browser lends its client certificate, and its place on the loopback interface, to every page that it shows. Three rules
-//! apply besides those here: a call needs a Connect content type, which takes a CORS preflight; no preflight is ever granted; and
-//! cookies are never credentials.
+//! Any page open in a browser can use that browser's client certificate and reach its loopback interface. Three more
+//! defences are enforced elsewhere: calls need a Connect content type, which triggers a CORS preflight; preflights are
+//! never granted; and cookies are never credentials.
 
 use std::net::IpAddr;
 
@@ -12,11 +12,13 @@ use tonic::Status;
 
 use crate::error::Rejection;
 
-/// Refuses a request that a browser sends for a page of another origin. Other clients send none of the headers concerned.
+/// Rejects a browser request from a page of another origin. Non-browser clients send neither `Origin` nor
+/// `Sec-Fetch-Site`.
 pub(crate) fn check(request: &Parts, encrypted: bool) -> Result<(), Status> {
     let header = |name: &str| Some(request.headers.get(name)?.to_str().unwrap_or("?"));
     let host = request.uri.authority().map(Authority::as_str).or(header("host"));
-    // After DNS rebinding the browser takes the node for the page's own origin. With TLS, the certificate would not match.
+    // DNS rebinding makes the node look same-origin to the browser. TLS prevents this, because the certificate would
+    // not match.
     if !encrypted && host.is_some_and(is_dns_name) {
         return Err(Rejection::CrossOrigin.because(
             "without TLS the API is not served under a DNS name; use https://, or http://127.0.0.1 with the node's port",
@@ -36,7 +38,8 @@ pub(crate) fn check(request: &Parts, encrypted: bool) -> Result<(), Status> {
     }
 }
 
-/// Whether somebody else's name server may decide where this host is.
+/// Returns whether `host` may resolve through third-party DNS, meaning that it is neither `localhost` nor an IP
+/// address.
 fn is_dns_name(host: &str) -> bool {
     let Ok(authority) = host.parse::<Authority>() else {
         return true;

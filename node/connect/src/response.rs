@@ -1,4 +1,4 @@
-//! The headers of every response. There are no CORS headers among them, on purpose.
+//! Builds responses with the standard headers. CORS headers are deliberately omitted.
 
 use axum::http::{HeaderValue, Response};
 use bytes::Bytes;
@@ -21,7 +21,7 @@ pub(crate) fn of(content_type: &'static str, body: axum::body::Body) -> Response
     response
 }
 
-/// A stream, which nginx would otherwise hold back until its buffer is full.
+/// Builds a streaming response that disables nginx's proxy buffering.
 pub(crate) fn unbuffered(content_type: &'static str, body: axum::body::Body) -> Response<Body> {
     let mut response = of(content_type, body);
     response

@@ -16,7 +16,7 @@ use crate::{error, response};
 /// The flag of the last envelope, which is JSON in either codec.
 const END_OF_STREAM: u8 = 2;
 
-/// The status is always 200; an error goes into the last envelope.
+/// Builds the streaming response. The HTTP status is always 200; errors are reported in the last envelope.
 pub(crate) fn respond(opened: Result<Messages, Status>, format: Format, output: MessageDescriptor) -> Response<Body> {
     let envelopes = stream::unfold(Some((opened, output)), move |state| async move {
         let (mut opened, output) = state?;

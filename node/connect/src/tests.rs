@@ -1,4 +1,4 @@
-//! The layer in front of a scripted gRPC service.
+//! Tests `ConnectLayer` against a scripted gRPC service.
 
 use std::convert::Infallible;
 use std::io::Write as _;
@@ -24,7 +24,7 @@ const ENTRY: &str = "/portcullis.v1.LogService/GetEntry";
 const ANNOUNCE: &str = "/portcullis.v1.InspectionService/Announce";
 const LIMIT: usize = 1000;
 
-/// A request may carry the node that serves it as an extension.
+/// Add this to a request's extensions to override the default node.
 #[derive(Clone, Copy, Default)]
 struct TestNode {
     unready: bool,
@@ -48,7 +48,7 @@ impl Node for TestNode {
     }
 }
 
-/// What the service does.
+/// The behaviour of the mock service.
 #[derive(Clone)]
 enum Script {
     /// Sends these messages, one every second.
@@ -124,7 +124,7 @@ fn post(path: &str) -> Builder {
     Request::post(path).header("content-type", "application/json")
 }
 
-/// With a service that returns an empty message.
+/// Sends a request to a service that returns one empty message.
 async fn send(request: Builder, body: impl Into<axum::body::Body>) -> Exchange {
     exchange(request, body, Script::Reply(vec![Vec::new()])).await
 }
@@ -265,7 +265,7 @@ async fn pages_of_other_origins_reach_nothing() {
                 );
             }
         }
-        // What a form or a no-cors fetch can send, even if the browser does not say where it comes from.
+        // Content types that a form or a no-cors fetch can send must be rejected even without origin headers.
         for simple in ["text/plain", "text/plain; application/json", "multipart/form-data", ""] {
             let request = Request::post(format!("{base}{ENTRY}")).header("content-type", simple);
             send(request, "{}").await.refused(415, "--json");

@@ -1,4 +1,4 @@
-//! A call with one request and one response.
+//! Handles unary Connect calls.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::format::Format;
 use crate::grpc::{self, Services};
 use crate::{methods, response};
 
-/// `limit` is the size of the largest encoded request, in bytes.
+/// Forwards a unary request to `method`. `limit` is the maximum encoded request size, in bytes.
 pub(crate) async fn call(
     services: impl Services,
     method: &MethodDescriptor,

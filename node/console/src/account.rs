@@ -1,5 +1,5 @@
-//! A person's own local account: enrolment, login, recovery and new credentials. No form relies on a session, so an unattended
-//! browser cannot change anything.
+//! Self-service pages for local accounts: enrolment, login, recovery and credential changes. No form relies on a
+//! session, so an unattended browser cannot be used to change anything.
 
 mod secrets;
 
@@ -21,7 +21,7 @@ use crate::words::{person, utc};
 
 type Pairs = Vec<(String, String)>;
 
-/// A recovery code has this many characters, and an app's code six.
+/// Distinguishes a recovery code from a six-character TOTP code.
 const RECOVERY_CODE_CHARACTERS: usize = 16;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,12 +88,12 @@ pub(crate) fn routes() -> Router<Backend> {
     })
 }
 
-/// The form on the login page.
+/// Renders the form on the login page.
 pub(crate) fn login_form() -> Markup {
     form(LogIn, &Draft::new(Vec::new()))
 }
 
-/// The section on a person's own page.
+/// Renders the account section of the user's profile page.
 pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
     html! {
         section.rule #account {
@@ -145,7 +145,7 @@ fn page(task: Task, draft: &Draft) -> Response {
     draft.respond(alone(&task.title(), &content).into_response())
 }
 
-/// Passwords and codes are never sent back to the browser.
+/// Renders the form for `task`. Passwords and codes are never sent back to the browser.
 fn form(task: Task, draft: &Draft) -> Markup {
     let password = |name: &str, text: String, purpose: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(purpose) required; } };
     let code = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
@@ -197,7 +197,7 @@ async fn submit(task: Task, api: ApiClient, about: Extensions, sent: Pairs) -> R
     (cookie, alone(&say!("account-codes-title"), &content)).into_response()
 }
 
-/// A field with its leading and trailing spaces, which are part of a password.
+/// Returns a field without trimming it, because leading and trailing spaces are part of a password.
 fn verbatim(draft: &Draft, name: &str) -> String {
     let found = draft.fields.0.iter().find(|(key, _)| key == name);
     found.map(|(_, value)| value.clone()).unwrap_or_default()

@@ -1,4 +1,5 @@
-//! Container air: the warning before an examination, and the gases against their exposure limits.
+//! Renders container air safety: the warning before an examination, and gas readings compared with their exposure
+//! limits.
 
 use maud::{Markup, html};
 use portcullis_proto::v1::{self as pb, Exposure};
@@ -54,7 +55,7 @@ fn limit(gas: &pb::GasResult) -> Option<String> {
     })
 }
 
-/// The warnings that follow from the documents.
+/// Returns warnings for the hazards declared in the documents.
 fn declared_hazards(air: &pb::ContainerAir) -> Vec<String> {
     let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
     let emitting = (!numbers.is_empty()).then(|| say!("air-emitting", numbers = numbers));
@@ -89,7 +90,7 @@ fn is_urgent(air: &pb::ContainerAir) -> bool {
     air.exposure() == Exposure::Hazardous || air.people_suspected
 }
 
-/// For a card of the work list.
+/// Renders the air safety tags for a card in the work list.
 pub(crate) fn tags(case: &pb::Inspection) -> Markup {
     html! {
         @if let Some(air) = &case.air {
@@ -102,7 +103,8 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
     }
 }
 
-/// For the case's first screen: a known hazard always, and a doubt once the container is held.
+/// Renders the warning at the top of the case page. Known hazards are always shown; uncertain air is shown only while
+/// the container is held.
 pub(crate) fn case_warning(case: &pb::Inspection) -> Markup {
     let held = case.stage() == pb::Stage::Held;
     let warns = |air: &pb::ContainerAir| {
@@ -111,7 +113,7 @@ pub(crate) fn case_warning(case: &pb::Inspection) -> Markup {
     html! { @if case.air.as_ref().is_some_and(warns) { (warning(case)) } }
 }
 
-/// What to know before opening the doors.
+/// Renders the safety warning to read before opening the container.
 pub(crate) fn warning(case: &pb::Inspection) -> Markup {
     let Some(air) = &case.air else { return Markup::default() };
     let hazards = air.gases.iter().filter(|one| one.exposure() == Exposure::Hazardous);
@@ -172,7 +174,8 @@ fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
     }
 }
 
-/// The reading that counts for each gas, and all measurements. Empty if there are none.
+/// Renders the effective reading of each gas, followed by all measurements. Renders nothing if there are no
+/// measurements.
 pub(crate) fn section(case: &pb::Inspection) -> Markup {
     let Some(air) = case.air.as_ref().filter(|air| !air.measurements.is_empty()) else {
         return Markup::default();

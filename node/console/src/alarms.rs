@@ -1,4 +1,4 @@
-//! Alarms, and what was done about them.
+//! The alarms page: lists alarms and lets users acknowledge or shelve them.
 
 use axum::extract::Form;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -11,7 +11,7 @@ use crate::frame::{Frame, View, happened, priority, refused, remedy, request_fie
 use crate::language::say;
 use crate::words::{container, person, time};
 
-/// Whoever cannot do anything about an alarm for now has it out of sight for so long, milliseconds.
+/// How long a shelved alarm stays hidden, in milliseconds.
 const SHELVED_MS: u64 = 8 * 3_600_000;
 
 pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
@@ -46,7 +46,6 @@ pub(crate) async fn instruct(api: ApiClient, frame: Frame, Form(sent): Form<Vec<
     }
 }
 
-/// Somebody has seen to an alarm, or has it wait.
 pub(crate) async fn answer(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let (alarm, reason) = (sent.get("alarm").to_owned(), sent.get("reason").to_owned());
@@ -91,7 +90,7 @@ fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
             p {
                 (remedy(alarm))
                 @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={about}")) { (say!("open-the-case")) " " (container(about)) } }
-                // Its visit has usually ended.
+                // Link to the search page, because the visit has usually ended by now.
                 @if kind == "collector" { " " a href=(format!("/search?in=container&q={about}")) { (say!("open-the-case")) " " (container(about)) } }
             }
             @if let Some(text) = instruction.filter(|text| kind == "radiation" && !text.is_empty()) { p.instruction { (text) } }
@@ -111,7 +110,7 @@ fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
     }
 }
 
-/// The port's radiation safety instruction, with a form for those who may change it.
+/// Renders the port's radiation safety instruction, with an edit form for authorized users.
 fn safety(frame: &Frame, instruction: &Result<String, tonic::Status>) -> Markup {
     html! {
         section.rule.out #instruction {

@@ -44,21 +44,21 @@ pub(crate) const SESSION: &str = "portcullis-session";
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Calls the node with the peer and session of the page request. A call that finds no quorum is retried; a write keeps its
-/// request id, so the retry is idempotent.
+/// Calls the node with the peer identity and session of the page request. Calls that fail for lack of a quorum are
+/// retried. Writes reuse their request ID, so retries are idempotent.
 #[derive(Clone)]
 pub(crate) struct ApiClient {
     backend: Backend,
-    /// The connection's peer, as the node identified it.
+    /// Carries the peer identity that the node determined for the connection.
     extensions: Extensions,
     session: Option<HeaderValue>,
-    /// The page refreshes itself, which does not keep its session alive.
+    /// Set for automatic page refreshes, which must not keep the session alive.
     live: bool,
     retry_deadline: Instant,
 }
 
 impl ApiClient {
-    /// Disables retries: for calls that must not be repeated, or whose result must show at once on a partitioned node.
+    /// Disables retries. Use this for calls that must not be repeated, or that must fail fast on a partitioned node.
     pub(crate) fn without_retries(self) -> Self {
         let retry_deadline = Instant::now();
         Self { retry_deadline, ..self }
@@ -116,12 +116,12 @@ impl ApiClient {
         ExaminationServiceClient::new(self.clone())
     }
 
-    /// An original file has up to 30 MiB.
+    /// Raises the message size limit, because an original scan file can be up to 30 MiB.
     pub(crate) fn scans(&self) -> ScanServiceClient<Self> {
         ScanServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
     }
 
-    /// The list has up to 20,000 entries.
+    /// Raises the message size limit, because the recovery list can have up to 20,000 entries.
     pub(crate) fn recovery(&self) -> RecoveryServiceClient<Self> {
         RecoveryServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
     }
@@ -152,7 +152,7 @@ where
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
         let secret = cookie(&parts.headers, SESSION);
-        // The page's script retries by itself.
+        // Background refreshes are retried by the page's script, not here.
         let live = parts.uri.path().starts_with("/live/");
         Ok(Self {
             retry_deadline: Instant::now() + if live { Duration::ZERO } else { RETRY_TIMEOUT },
@@ -228,7 +228,7 @@ pub(crate) fn is_retryable(status: &Status) -> bool {
 pub(crate) fn is_outcome_unknown(status: &Status) -> bool {
     match status.code() {
         Code::Unknown | Code::DeadlineExceeded | Code::Cancelled => true,
-        // Without details it is a broken connection, not a node's refusal.
+        // A node's refusal has details, so a status without them means a broken connection.
         Code::Unavailable => status.details().is_empty(),
         _ => false,
     }
@@ -247,7 +247,8 @@ mod tests {
     const BROKEN: &str = "connection reset";
     const FINAL: &str = "NODE_STOPPED: the disk has failed";
 
-    /// The error that a page gets and its number of attempts, when the node sends these responses and repeats the last one.
+    /// Calls a mock node that returns `responses` in order and then repeats the last. Returns the final error message
+    /// and the number of attempts.
     async fn call_result(page: &str, responses: &'static [&str]) -> (String, usize) {
         let asked = Arc::new(Mutex::new(Vec::new()));
         let received = Arc::clone(&asked);

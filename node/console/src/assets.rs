@@ -1,5 +1,5 @@
-//! Addresses and caching of scripts and styles. Each release has its own addresses, so an upgrade never pairs a new page with a
-//! cached script. Scripts import each other by relative addresses.
+//! URLs and caching for scripts and styles. URLs include the release version, so an upgrade never pairs a new page with
+//! a stale cached script. Scripts import each other by relative URL.
 
 use axum::Router;
 use axum::extract::Request;
@@ -11,7 +11,7 @@ use maud::{Markup, html};
 
 const PREFIX: &str = concat!("/assets/", env!("CARGO_PKG_VERSION"), "/");
 
-/// The address of an asset in this release.
+/// Returns the versioned URL of an asset.
 pub(crate) fn address(path: &str) -> String {
     format!("{PREFIX}{}", path.trim_start_matches('/'))
 }
@@ -20,7 +20,8 @@ pub(crate) fn script(path: &str) -> Markup {
     html! { script type="module" src=(address(path)) {} }
 }
 
-/// Serves `assets` with any version and with none: during a rolling upgrade, the page may have come from another release.
+/// Serves `assets` under any version prefix, or none, because during a rolling upgrade the page may come from another
+/// release.
 pub(crate) fn versioned(assets: Router) -> Router {
     assets
         .clone()

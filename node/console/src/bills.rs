@@ -1,4 +1,5 @@
-//! A bill of lading with its containers and holds, and the other containers on the bills of a case with a find.
+//! The bill of lading page, with the bill's containers and holds. Also renders the case page's list of containers on
+//! the same bills, shown after a find.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use crate::language::say;
 use crate::{Backend, search, targeting};
 
 const READ: &str = "VisitService/GetBill";
-/// The most bills of one case that are looked up after a find. Master bills come first.
+/// Maximum number of a case's bills to look up after a find. Master bills take priority.
 const RELATED_BILLS_MAX: usize = 20;
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -77,7 +78,7 @@ fn content(frame: &Frame, title: &str, found: &pb::GetBillResponse) -> Markup {
     }
 }
 
-/// After a find or a seizure: the other containers on the case's bills. Otherwise empty.
+/// Renders the other containers on the case's bills, if the case has a find or a seizure.
 pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     let seized = case
         .adjudications

@@ -1,4 +1,4 @@
-//! What comes from a browser: cookies, and requests that another site may have sent.
+//! Browser security: cookies, CSRF and DNS rebinding protection, and security headers.
 
 use axum::extract::Request;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, COOKIE, HOST, ORIGIN, REFERRER_POLICY, SET_COOKIE};
@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-/// A cookie that a browser shows.
+/// Returns the value of a request cookie, unless it is absent or empty.
 pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     let all = headers
         .get_all(COOKIE)
@@ -21,7 +21,8 @@ pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
     found.map(|(_, value)| value).filter(|value| !value.is_empty())
 }
 
-/// Has a browser keep a cookie that no script reads and no other site sends along with a form; an empty value ends it.
+/// Builds a `Set-Cookie` header for a cookie that scripts cannot read and cross-site form posts do not carry. An empty
+/// value deletes the cookie.
 pub(crate) fn keep(name: &str, value: &str, encrypted: bool) -> (axum::http::HeaderName, String) {
     let secure = if encrypted { "; Secure" } else { "" };
     let ends = if value.is_empty() { "; Max-Age=0" } else { "" };
@@ -31,20 +32,21 @@ pub(crate) fn keep(name: &str, value: &str, encrypted: bool) -> (axum::http::Hea
     )
 }
 
-/// Whether a request came over an encrypted connection. The node says so.
+/// Returns whether the request arrived over TLS, according to the `Scheme` extension set by the node.
 pub(crate) fn is_encrypted(request: &axum::http::Extensions) -> bool {
     request.get::<Scheme>() == Some(&Scheme::HTTPS)
 }
 
-/// Where this node is for the browser that asks.
+/// Returns this node's origin as the requesting browser sees it.
 pub(crate) fn own_address(headers: &HeaderMap, encrypted: bool) -> Option<String> {
     let host = headers.get(HOST)?.to_str().ok()?;
     Some(format!("{}://{host}", if encrypted { "https" } else { "http" }))
 }
 
-/// Turns away what another site has sent, and tells browsers to be strict with what they are shown.
+/// Middleware that rejects cross-site writes and unencrypted requests for non-loopback hosts, and adds security headers
+/// to responses.
 pub(crate) async fn check(mut request: Request, next: Next) -> Response {
-    // HTTP/2 has the host elsewhere.
+    // HTTP/2 carries the host in `:authority` instead of the `Host` header.
     if !request.headers().contains_key(HOST)
         && let Some(host) = request
             .uri()
@@ -56,11 +58,11 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
     let (headers, encrypted) = (request.headers(), is_encrypted(request.extensions()));
     if !encrypted && !is_this_machine(headers) {
         let why =
-            "Without encryption this page is for this machine alone: open it as http://127.0.0.1 with its port.\n";
+            "Without TLS this page is only available locally: open it at http://127.0.0.1 with its port.\n";
         return (StatusCode::MISDIRECTED_REQUEST, why).into_response();
     }
     if request.method() != Method::GET && !is_own(headers, encrypted) {
-        let why = "Another site has sent this. Open the page itself and try again.\n";
+        let why = "Cross-site request rejected. Open the page directly and try again.\n";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
     let mut response = next.run(request).await;
@@ -71,12 +73,13 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
         ),
         (X_FRAME_OPTIONS, "DENY"),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        // A link with a secret must not be told to another site. Under `no-referrer`, our own forms would send `Origin: null`.
+        // URLs that contain a secret must not leak to other sites. With `no-referrer`, our own forms would send
+        // `Origin: null`.
         (REFERRER_POLICY, "same-origin"),
         (CACHE_CONTROL, "no-store"),
     ];
     for (name, value) in rules {
-        // A sandboxed page brings its own policy.
+        // Sandboxed pages set their own content security policy.
         if name != CONTENT_SECURITY_POLICY || !response.headers().contains_key(&name) {
             response.headers_mut().insert(name, HeaderValue::from_static(value));
         }
@@ -84,7 +87,7 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
     response
 }
 
-/// A name that somebody else has pointed here would let their pages read ours.
+/// Guards against DNS rebinding: an attacker's host name that resolves to this machine would let their pages read ours.
 fn is_this_machine(headers: &HeaderMap) -> bool {
     let host = headers
         .get(HOST)
@@ -97,13 +100,13 @@ fn is_this_machine(headers: &HeaderMap) -> bool {
     matches!(name, "127.0.0.1" | "localhost" | "[::1]")
 }
 
-/// Whether a form was on one of our own pages.
+/// Returns whether the request came from one of the console's own pages.
 fn is_own(headers: &HeaderMap, encrypted: bool) -> bool {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     match (text("sec-fetch-site"), text(ORIGIN.as_str())) {
         (Some(site), _) => site == "same-origin",
         (None, Some(origin)) => own_address(headers, encrypted).as_deref() == Some(origin),
-        // No browser: it has no cookies that it does not know of.
+        // Not a browser, so no cookies are attached automatically and CSRF does not apply.
         (None, None) => true,
     }
 }

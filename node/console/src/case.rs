@@ -1,5 +1,5 @@
-//! The case page. Its first screen has what a decision needs: status, reason, image, goods, parties and the form. Printed, the
-//! same page is the complete case record.
+//! The case page. The top of the page has everything needed for a decision: status, reason, image, goods, parties and
+//! the form. When printed, the page is the complete case record.
 
 use axum::Router;
 use axum::extract::{Form, Path};
@@ -41,7 +41,7 @@ async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Resp
     Box::pin(show(api, frame, inspection, &sent, None)).await
 }
 
-/// A refused decision comes back with the case as it is now, and with what was typed.
+/// Submits a decision. If it is refused, renders the current case again with the user's input preserved.
 async fn decide(
     api: ApiClient,
     frame: Frame,
@@ -64,7 +64,8 @@ async fn decide(
     }
 }
 
-/// `sent` has the entry `since` which changes are listed, and the fields of a refused decision.
+/// Renders the case page. `fields` holds `since`, the log entry after which changes are listed, and the input of a
+/// refused decision.
 async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refusal: Option<&Status>) -> Response {
     let mut found = match load(&api, inspection, pb::InspectionView::Full).await {
         Ok(found) => found,
@@ -88,7 +89,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
         false => Tools::Viewing,
     };
     let grounds = targeting::grounds(api, &frame, inspection).await;
-    // A hold's note or a rule's instruction belongs on the first screen if it is why the container waits.
+    // Show a hold's note or a rule's instruction at the top of the page if it is the reason the container is waiting.
     let selected = matches!(
         case.headline.as_ref().map(pb::Headline::control),
         Some(Control::Hold | Control::Examination | Control::DocumentCheck)
@@ -176,7 +177,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
     frame.page(View::Queue, &title, "", &content)
 }
 
-/// A case without anything that officers added to it, beside `panel`.
+/// Renders a case next to `panel`, omitting everything that officers added to it.
 pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Inspection, panel: &Markup) -> Markup {
     let scans = viewer::scans(case);
     html! {
@@ -208,13 +209,13 @@ fn image_findings(scan: &Scan<'_>) -> Markup {
     html! { (viewer::table(scan)) (evidence::findings(&scan.evidence.findings)) }
 }
 
-/// Names the next step only if the release conditions do not.
+/// Renders the page header. It shows the next step only if the release conditions do not already cover it.
 fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) -> Markup {
     let now = frame.now();
     let concluded = score_breakdown::explained(case);
     let standing = case.headline.as_ref().map(pb::Headline::status);
     let examines = standing == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
-    // The gate says the rest. Before cluster version 4 it has no entry for radiation.
+    // The release conditions normally show this warning, but before cluster version 4 they have no radiation entry.
     let warns = radiates && !gate::has(case, "radiation");
     let left = case.headline.as_ref().map(pb::Headline::control) == Some(Control::LeftUnreleased);
     let needs_step = case.release_gate.is_empty()
@@ -257,7 +258,7 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) ->
     }
 }
 
-/// The label of an exercise.
+/// Renders the badge that marks a case as an exercise.
 pub(crate) fn mark() -> Markup {
     html! { span.sim title=(say!("exercise-means")) { (say!("exercise")) } }
 }

@@ -1,5 +1,5 @@
-//! What has happened to a case since its page was opened. `assets/changes.js` polls [`live`], and when the response differs,
-//! replaces the page's `data-live` regions.
+//! Shows the changes to a case since its page was opened. `assets/changes.js` polls [`live`] and replaces the page's
+//! `data-live` regions when the response changes.
 
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse as _, Response};
@@ -15,7 +15,7 @@ use crate::language::say;
 use crate::words::{clock, dated, number};
 use crate::{history, viewer};
 
-/// Kinds of events that give an officer no reason to look at the case again.
+/// Event kinds that do not require an officer to review the case again.
 const ROUTINE: [&str; 8] = [
     "reserved",
     "note_added",
@@ -26,10 +26,11 @@ const ROUTINE: [&str; 8] = [
     "image_read",
     "shadow_compared",
 ];
-/// The goods items that a change names.
+/// Maximum number of goods items listed per change.
 const ITEMS_SHOWN: usize = 3;
 
-/// The revision of an open inspection, or nothing. A listing in the basic view is not counted as a read of the case.
+/// Returns the revision of an inspection, or an empty body if it is not open. Uses a basic-view listing, which the
+/// access log does not count as a read of the case.
 pub(crate) async fn live(
     api: ApiClient,
     Path(inspection): Path<u64>,
@@ -48,7 +49,8 @@ pub(crate) async fn live(
     }
 }
 
-/// A freeze changes the gate without an event of the inspection.
+/// Returns a token that changes whenever the case does. It includes the number of release conditions, because a freeze
+/// changes them without an event on the inspection.
 fn revision(case: &pb::Inspection) -> String {
     match case.stage() {
         pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed => String::new(),
@@ -56,12 +58,12 @@ fn revision(case: &pb::Inspection) -> String {
     }
 }
 
-/// The latest log entry that a page shows.
+/// Returns the number of the last log entry in `timeline`.
 pub(crate) fn latest(timeline: &[pb::Event]) -> u64 {
     timeline.last().map_or(0, |event| event.entry)
 }
 
-/// The events after the log entry `since` that bear on a decision.
+/// Returns the events after log entry `since` that may affect a decision.
 pub(crate) fn after<'a>(timeline: &'a [pb::Event], since: &str) -> Vec<&'a pb::Event> {
     let since = since.parse().unwrap_or(u64::MAX);
     Vec::from_iter(
@@ -71,7 +73,7 @@ pub(crate) fn after<'a>(timeline: &'a [pb::Event], since: &str) -> Vec<&'a pb::E
     )
 }
 
-/// The list of changes for the page at `path`, with the script that keeps that page current.
+/// Renders the list of changes for the page at `path`, and the script that keeps the page up to date.
 pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], since: &str) -> Markup {
     let events = after(timeline, since);
     let poll = address(
@@ -107,7 +109,7 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
     }
 }
 
-/// The declaration before an entry, if the case has never had more than one.
+/// Returns the declaration that was in effect before `entry`, or `None` if the case had several declarations at once.
 fn replaced(timeline: &[pb::Event], entry: u64) -> Option<&pb::Manifest> {
     let mut current = None;
     for event in timeline.iter().take_while(|one| one.entry <= entry) {
@@ -140,7 +142,7 @@ fn amendment(amended: &pb::event::Amended, before: Option<&pb::Manifest>) -> Mar
     }
 }
 
-/// The items of a declaration that differ from those at the same position of the other.
+/// Describes the goods items of `manifest` that differ from the item at the same position in `other`.
 fn goods(manifest: &pb::Manifest, other: Option<&pb::Manifest>) -> Option<String> {
     let items = manifest.goods.iter().enumerate();
     let mut items = items.filter(|(at, item)| other.and_then(|other| other.goods.get(*at)) != Some(*item));

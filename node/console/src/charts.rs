@@ -1,4 +1,4 @@
-//! Spectra, drift times, axles and magnetic fields, drawn as they were measured.
+//! SVG charts of raw readings: spectra, ion drift times, axle loads and magnetic fields.
 
 use std::fmt::Write as _;
 
@@ -9,24 +9,24 @@ use portcullis_proto::v1::reading_body::Content;
 use crate::language::say;
 use crate::words::tenths;
 
-/// Inside of the two wide charts.
+/// Bounds of the plot area in the spectrum and count rate charts.
 const LEFT: f64 = 34.0;
 const RIGHT: f64 = 476.0;
 const TOP: f64 = 18.0;
 const BOTTOM: f64 = 168.0;
 
-/// A line through these points.
+/// Returns SVG path data for a line through `points`.
 fn line(points: impl IntoIterator<Item = (f64, f64)>) -> String {
     let mut path = String::new();
     for (at, (x, y)) in points.into_iter().enumerate() {
         let letter = if at == 0 { 'M' } else { 'L' };
-        // Writing to a text cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(path, "{letter}{x:.1} {y:.1}");
     }
     path
 }
 
-/// The spectrum, where the detectors resolve one, and the count rate during the pass.
+/// Renders the spectrum, if the detectors provide one, and the count rate during the pass.
 pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
     let (mut pass, mut background) = (Vec::new(), Vec::new());
     for content in contents {
@@ -43,7 +43,7 @@ pub(crate) fn radiation(contents: &[Content]) -> Option<Markup> {
     })
 }
 
-/// Gamma counts a second over time; none for a single measurement.
+/// Plots gamma counts per second over time. Returns `None` for a single measurement.
 fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) -> Option<Markup> {
     /// Leaves room for the labels of high rates.
     const FROM: f64 = LEFT + 14.0;
@@ -57,7 +57,7 @@ fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]
     };
     let mut steps = Vec::new();
     let mut end = 0.0;
-    // More points than the chart has pixels show nothing more.
+    // Downsample to about one point per pixel.
     for samples in pass.chunks(pass.len().div_ceil(400).max(1)) {
         let begin = end;
         end += seconds(samples);
@@ -89,7 +89,7 @@ fn count_rate(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]
     })
 }
 
-/// Counts a second by energy, of the container and of the empty lane.
+/// Plots counts per second by energy, for the container and the empty lane.
 fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) -> Option<Markup> {
     const KEV: f64 = 24.0;
     const MOST: f64 = 3_000.0;
@@ -113,7 +113,8 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
                 let coefficients = spectrum.calibration_kev.iter().rev();
                 let edge = |channel: usize| coefficients.clone().fold(0.0, |sum, one| sum * channel as f64 + one) / KEV;
                 for (channel, counts) in spectrum.counts.iter().enumerate().filter(|(_, counts)| **counts > 0) {
-                    // A channel is shared among the bins that it overlaps, or wide channels would draw a comb.
+                    // Spread each channel over the bins that it overlaps. Otherwise wide channels would leave gaps
+                    // between bins.
                     let (low, high) = (edge(channel), edge(channel + 1));
                     let overlapped = bins.iter_mut().enumerate().skip(low.max(0.0) as usize);
                     for (at, bin) in overlapped.take_while(|(at, _)| high > low && (*at as f64) < high) {
@@ -127,7 +128,7 @@ fn spectrum(pass: &[&pb::RadiationSample], background: &[&pb::RadiationSample]) 
     };
     let (container, empty) = (spectrum(pass)?, spectrum(background));
     let x = |energy: f64| LEFT + energy / MOST * (RIGHT - LEFT);
-    // Five powers of ten, up to the one above the highest bin.
+    // The logarithmic y axis spans five decades, ending at the power of ten above the highest bin.
     let top = container.iter().copied().fold(1.0, f64::max).log10().ceil() as i32;
     let y = |rate: f64| TOP + (f64::from(top) - rate.log10()).clamp(0.0, 5.0) / 5.0 * (BOTTOM - TOP);
     let steps = |bins: &[f64]| {
@@ -156,7 +157,7 @@ fn key(class: &str, name: &str) -> Markup {
     html! { span.key { svg width="14" height="8" aria-hidden="true" { path class=(class) d="M0 4H14" {} } (name) } }
 }
 
-/// Ions by drift time, those of each sign above each other, against the clean swab.
+/// Plots ion intensity by drift time for the sample and the blank swab, with positive ions above negative ions.
 pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
     let spectra: Vec<(&pb::IonMobility, &pb::DriftSpectrum)> = contents
         .iter()
@@ -182,12 +183,12 @@ pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
             .iter()
             .find(|(one, _)| one.polarity() == polarity && one.purpose() == purpose);
         of.map(|(_, spectrum)| {
-            // More points than the picture has pixels show nothing more.
+            // Downsample to about one point per pixel.
             let each = spectrum.intensities.len().div_ceil(470).max(1);
             let points = spectrum.intensities.chunks(each).enumerate().map(|(at, chunk)| {
                 let time = spectrum.start_ns as f64 + (at * each) as f64 * f64::from(spectrum.step_ns);
                 let high = f64::from(chunk.iter().copied().max().unwrap_or(0)) / f64::from(highest);
-                // The square root lifts small peaks.
+                // Square-root scaling makes small peaks visible.
                 (8.0 + time / last * 468.0, floor - high.sqrt() * 70.0)
             });
             line(points)
@@ -208,7 +209,7 @@ pub(crate) fn trace(contents: &[Content]) -> Option<Markup> {
     })
 }
 
-/// The mass on each axle.
+/// Plots the load on each axle.
 pub(crate) fn weighbridge(contents: &[Content]) -> Option<Markup> {
     let weighing = contents.iter().find_map(|one| match one {
         Content::Weighing(weighing) => Some(weighing),
@@ -235,7 +236,7 @@ pub(crate) fn weighbridge(contents: &[Content]) -> Option<Markup> {
     })
 }
 
-/// The magnetic field beside the container, of each sensor, against that of the Earth.
+/// Plots each sensor's magnetic field along the container, relative to the Earth's field.
 pub(crate) fn magnetometers(contents: &[Content]) -> Option<Markup> {
     let profile = contents.iter().find_map(|one| match one {
         Content::MagneticProfile(profile) => Some(profile),
@@ -275,7 +276,7 @@ pub(crate) fn magnetometers(contents: &[Content]) -> Option<Markup> {
     })
 }
 
-/// What the camera read.
+/// Renders the container number and seal recognized by the camera.
 pub(crate) fn camera(contents: &[Content]) -> Option<Markup> {
     let read = contents.iter().find_map(|one| match one {
         Content::Recognition(read) => Some(read),
@@ -334,7 +335,7 @@ mod tests {
                 ..pb::DetectorCounts::default()
             }],
         };
-        // 1,461 keV is in the 61st of the bins.
+        // 1,461 keV falls in the 61st bin.
         let drawn = radiation(&[Content::Radiation(sample)]).unwrap().into_string();
         let x = LEFT + 60.0 * 24.0 / 3_000.0 * (RIGHT - LEFT);
         assert!(drawn.contains(&format!("L{x:.1} ")), "{drawn}");

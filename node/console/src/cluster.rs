@@ -1,4 +1,4 @@
-//! The nodes side by side.
+//! The cluster page: a table that compares the status of all nodes.
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -20,7 +20,7 @@ pub(crate) async fn live(frame: Frame) -> Response {
     html! { (frame.live()) (nodes(&frame)) }.into_response()
 }
 
-/// Takes a node out of service, puts it back, or has it lead.
+/// Drains or undrains a node, or transfers leadership to it.
 pub(crate) async fn change(
     api: ApiClient,
     frame: Frame,
@@ -40,7 +40,7 @@ pub(crate) async fn change(
             .map(drop),
         _ => {
             let node = Some(node);
-            // A repetition would depose whoever has won instead.
+            // Do not retry: if another node won the election, a retry would force it to step down.
             api.without_retries()
                 .cluster()
                 .transfer_leader(pb::TransferLeaderRequest { context, node })
@@ -54,7 +54,7 @@ pub(crate) async fn change(
     }
 }
 
-/// What is shown of each node in a row.
+/// Renders one node's cell in a table row.
 type Shown<'a> = Box<dyn Fn(&pb::Node) -> Markup + 'a>;
 
 fn nodes(frame: &Frame) -> Markup {
@@ -184,7 +184,7 @@ fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
     let form = |what: &str, word: &str| {
         html! {
             form.inline method="post" action=(format!("/cluster/{}/{what}", node.id)) {
-                // The same as long as the node is as it is.
+                // The request ID is stable until the node's state changes, so submitting twice is idempotent.
                 input type="hidden" name="request" value=(format!("{what}-{}-{}-{}", node.id, node.boot, node.since_ms));
                 button { (word) }
             }

@@ -1,4 +1,4 @@
-//! Other cases like this one: how they were decided, and their scans beside this scan.
+//! Shows similar cases with their decisions, and compares their scans with the current case's scan.
 
 use axum::extract::Path;
 use axum::response::{IntoResponse as _, Response};
@@ -17,10 +17,11 @@ use crate::viewer::{self, images};
 use crate::words::{container, family, hex, source, time};
 use crate::{decision, inspection, station, verdict};
 
-/// Scans that are offered for their likeness, with the same heading and without.
+/// Maximum number of similar scans offered from each of two lists: same HS heading, and any heading.
 const ALIKE: usize = 3;
 
-/// The place of the similar cases. A script fills it, because finding them takes longer than the rest of the page.
+/// Renders a placeholder for the similar cases. A script fills it in, because the search is slower than the rest of the
+/// page.
 pub(crate) fn placeholder(inspection: u64) -> Markup {
     let address = format!("/case/{inspection}/similar");
     html! {
@@ -74,7 +75,7 @@ fn like(frame: &Frame, inspection: u64, one: &pb::SimilarCase) -> Markup {
     }
 }
 
-/// A scan that is worth comparing.
+/// A scan offered for comparison.
 struct Candidate {
     case: pb::Inspection,
     image: pb::Evidence,
@@ -86,7 +87,7 @@ async fn get(api: &ApiClient, number: u64) -> Result<pb::Inspection, Status> {
     Ok(found.inspection.unwrap_or_default())
 }
 
-/// The parameter `with`.
+/// Parses the optional `with` query parameter, the inspection to compare with.
 fn chosen(frame: &Frame) -> Result<Option<u64>, Status> {
     let given = Some(frame.parameter("with")).filter(|given| !given.is_empty());
     let wrong = |_| Status::invalid_argument("the parameter `with` must be an inspection number");
@@ -102,7 +103,8 @@ fn side_view(case: pb::Inspection, why: String) -> Option<Candidate> {
     Some(Candidate { case, image, why })
 }
 
-/// The chosen case, the container's other scans, those of its bill and of the same goods, then those that look alike.
+/// Collects the scans to compare with, in this order: the chosen case, the same container, the same bill, the same
+/// goods, then visually similar scans.
 async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Vec<Candidate>, Status> {
     let mut all = Vec::new();
     if let Some(number) = chosen(frame)? {
@@ -158,7 +160,7 @@ async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<V
     Ok(all)
 }
 
-/// The thumbnails under a viewer. Without scripts, each leads to its image.
+/// Renders the thumbnails below the viewer. Without JavaScript, each links to its image.
 pub(crate) async fn comparable(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
     let all = match Box::pin(candidates(&api, &frame, inspection)).await {
         Ok(all) => all,
@@ -184,7 +186,7 @@ pub(crate) async fn comparable(api: ApiClient, frame: Frame, Path(inspection): P
     alone(&say!("compare-choose"), &content).into_response()
 }
 
-/// This scan above that of the inspection `with`, or of the first candidate.
+/// Renders this case's scan above the scan of inspection `with`, which defaults to the first candidate.
 pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
     let back = format!("/case/{inspection}");
     let case = match chosen(&frame).and(get(&api, inspection).await) {

@@ -1,4 +1,5 @@
-//! Forms that keep their input when a request is refused, and the parts that the pages with such forms share.
+//! Form helpers that preserve user input when a request is refused, and page fragments and URLs shared by the pages
+//! with forms.
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -14,20 +15,20 @@ use crate::language::say;
 use crate::typed;
 use crate::words::container;
 
-/// The consistency of a page that follows a write: it must show that write on every node.
+/// Read consistency for a page shown after a write, which must reflect that write on any node.
 pub(crate) const FRESH: i32 = pb::Consistency::Lease as i32;
 
-/// The page of one vessel call.
+/// The path of the vessel call page.
 pub(crate) const CALL: &str = "/vessels/call";
 
-/// The longest reason that enters the log, in bytes.
+/// Maximum length of a reason recorded in the log, in bytes.
 pub(crate) const REASON_MAX: usize = 512;
 
-/// Why a form was not accepted.
+/// The reason a form was rejected.
 pub(crate) enum Problem {
-    /// The console could not read a field.
+    /// A field failed validation in the console.
     Input(String),
-    /// The node's response.
+    /// The node returned an error.
     Node(Status),
 }
 
@@ -64,7 +65,7 @@ impl Problem {
     }
 }
 
-/// What is entered in a form, and what is wrong with it.
+/// The user's input to a form, and the error from submitting it, if any.
 pub(crate) struct Draft {
     pub(crate) fields: Fields,
     pub(crate) problem: Option<Problem>,
@@ -82,7 +83,7 @@ impl Draft {
         self.fields.get(name)
     }
 
-    /// The value of a text area, with the line breaks of a text file.
+    /// Returns the value of a text area, with CRLF normalized to LF.
     pub(crate) fn lines(&self, name: &str) -> String {
         self.get(name).replace("\r\n", "\n")
     }
@@ -91,7 +92,7 @@ impl Draft {
         frame.context(self.get("request"), self.get("officer"))
     }
 
-    /// An optional field, read by `parse`. `complaint` makes the message for a value that it refuses.
+    /// Parses an optional field. `error_message` builds the message if `parse` rejects the value.
     pub(crate) fn read<T>(
         &self,
         name: &str,
@@ -104,13 +105,14 @@ impl Draft {
         }
     }
 
-    /// The period from the start of the day in one field to the end of the day in another.
+    /// Parses two date fields as a period, from the start of the first day to the end of the last.
     pub(crate) fn period(&self, first: &str, last: &str) -> Result<(Option<u64>, Option<u64>), Problem> {
         let day = |name: &str| self.read(name, typed::date, || say!("input-no-date", text = self.get(name)));
         period(day(first)?, day(last)?)
     }
 
-    /// The problem and the request id. A write with an unknown outcome keeps its id, so that sending it again is idempotent.
+    /// Renders the error, if any, and the hidden request ID. After a write with an unknown outcome the ID is reused, so
+    /// that resubmitting is idempotent.
     pub(crate) fn head(&self) -> Markup {
         html! {
             @if let Some(problem) = &self.problem { (problem.show()) }
@@ -133,7 +135,7 @@ impl Draft {
         html! { label { span { (label) } input type="number" name=(name) value=(self.get(name)) min="0" step=(step); } }
     }
 
-    /// A date field. Browsers show only ISO dates in it.
+    /// Renders a date field. The value is converted to ISO format, the only one that browsers accept.
     pub(crate) fn date(&self, name: &str, label: &str) -> Markup {
         let value = typed::date(self.get(name)).map(|date| date.to_string());
         html! { label { span { (label) } input type="date" name=(name) value=[value]; } }
@@ -148,12 +150,13 @@ impl Draft {
         }
     }
 
-    /// Whether the cluster did not respond. The reads of a whole page would then fail too, so the form is shown by itself.
+    /// Returns whether the cluster was unavailable or the outcome is unknown. Loading the full page would then fail
+    /// too, so callers show only the form.
     pub(crate) fn is_interrupted(&self) -> bool {
         matches!(&self.problem, Some(Problem::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
     }
 
-    /// The page that shows this form, with the HTTP status of its problem.
+    /// Sets the HTTP status of `page` from the form's error, if any.
     pub(crate) fn respond(&self, mut page: Response) -> Response {
         if let Some(problem) = &self.problem {
             *page.status_mut() = problem.code();
@@ -162,7 +165,7 @@ impl Draft {
     }
 }
 
-/// From the start of the first day to the end of the last.
+/// Returns the period from the start of day `first` to the end of day `last`.
 pub(crate) fn period(first: Option<Date>, last: Option<Date>) -> Result<(Option<u64>, Option<u64>), Problem> {
     if first.zip(last).is_some_and(|(first, last)| last < first) {
         return Err(Problem::Input(say!("input-period-reversed")));
@@ -170,12 +173,12 @@ pub(crate) fn period(first: Option<Date>, last: Option<Date>) -> Result<(Option<
     Ok((first.map(typed::start_of), last.map(typed::end_of)))
 }
 
-/// A form whose only input is a reason for the log. `hidden` says what it is about.
+/// Renders a form that asks for a reason to record in the log. The `hidden` fields identify the target of the action.
 pub(crate) fn reason_form(frame: &Frame, action: &str, hidden: &[(&str, String)], button: &str) -> Markup {
     reason_form_with(frame, action, hidden, &html! { button { (button) } })
 }
 
-/// The same with any buttons.
+/// Like `reason_form`, but with custom buttons.
 pub(crate) fn reason_form_with(frame: &Frame, action: &str, hidden: &[(&str, String)], buttons: &Markup) -> Markup {
     html! {
         form.stacked method="post" action=(action) {
@@ -188,17 +191,19 @@ pub(crate) fn reason_form_with(frame: &Frame, action: &str, hidden: &[(&str, Str
     }
 }
 
-/// The confirmation after a redirect.
+/// Renders the confirmation message shown after a redirect.
 pub(crate) fn notice(text: Option<String>) -> Markup {
     html! { @if let Some(text) = text { p.notice role="status" { (text) } } }
 }
 
-/// Redirects to a page that confirms what was done. The fragment replaces that of the form, which a browser would keep.
+/// Redirects to `page`, which then confirms the outcome. `#top` overrides the form's URL fragment, which the browser
+/// would otherwise keep.
 pub(crate) fn done(page: &str, what: &str) -> Response {
     Redirect::to(&format!("{page}?done={what}#top")).into_response()
 }
 
-/// The outcome of a write for the address of the next page, with the warning that every page shows if the write went without its text.
+/// Appends a `warning` query parameter to `outcome` if the write succeeded but its text was not stored. Every page
+/// displays that warning.
 pub(crate) fn warned(outcome: &str, applied: Option<portcullis_proto::v1::Applied>) -> String {
     match applied.filter(|applied| applied.warning.is_some()) {
         Some(applied) => format!("{outcome}&warning={}", applied.warning().as_str_name()),
@@ -206,19 +211,20 @@ pub(crate) fn warned(outcome: &str, applied: Option<portcullis_proto::v1::Applie
     }
 }
 
-/// A page with only a form, which needs no call.
+/// Renders a page with only a form, without calling the API.
 pub(crate) fn form_page(frame: &Frame, view: View, title: &str, form: &Markup) -> Response {
     let content = html! { h1 { (title) } div.out.gap { (form) } };
     frame.page(view, title, "", &content)
 }
 
-/// The page for a role without access. It makes no call, since a denied one counts as a security event.
+/// Renders the 403 page for a role without access. It makes no API call, because a denied call counts as a security
+/// event.
 pub(crate) fn forbidden(frame: &Frame, view: View, title: &str) -> Response {
     let content = html! { h1 { (title) } p.gap { (say!("input-not-your-role")) } };
     (StatusCode::FORBIDDEN, frame.page(view, title, "", &content)).into_response()
 }
 
-/// A container number that links to its case, if it has one.
+/// Renders a container number, linked to its case if there is one.
 pub(crate) fn case_link(equipment: &str, inspection: Option<u64>) -> Markup {
     html! {
         @match inspection {
@@ -228,7 +234,7 @@ pub(crate) fn case_link(equipment: &str, inspection: Option<u64>) -> Markup {
     }
 }
 
-/// A path with a query. Empty values are left out.
+/// Builds a URL from a path and query parameters, omitting empty values.
 pub(crate) fn address(path: &str, query: &[(&str, &str)]) -> String {
     let mut address = path.to_owned();
     for (at, (name, value)) in query.iter().filter(|(_, value)| !value.is_empty()).enumerate() {
@@ -247,7 +253,7 @@ pub(crate) fn push_encoded(address: &mut String, value: &str) {
     }
 }
 
-/// The page of a bill of lading.
+/// Returns the URL of the page for a bill of lading.
 pub(crate) fn bill_address(number: &str) -> String {
     let mut address = "/bills/".to_owned();
     push_encoded(&mut address, number);
@@ -258,7 +264,7 @@ pub(crate) fn bill_link(number: &str) -> Markup {
     html! { a href=(bill_address(number)) { (number) } }
 }
 
-/// The search for all containers of a call, including those that have left.
+/// Returns the search URL for all containers of a vessel call, including those that have left.
 pub(crate) fn call_search(call: &pb::VesselCall) -> String {
     let vessel = if call.vessel_id.is_empty() {
         &call.vessel_name

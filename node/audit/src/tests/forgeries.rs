@@ -15,7 +15,8 @@ use portcullis_driver::from_v3;
 use super::assert_fails;
 use super::port::{Log, SUSPECT, log, trust, weighing};
 
-/// Changes the last entry of a kind and signs the result. The period and the case must both fail there.
+/// Forges the last entry of `kind` and signs the resulting log. Asserts that both the period pack and the case pack
+/// fail at that entry.
 #[track_caller]
 fn assert_caught(version: Version, kind: &str, with: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
     let mut log = log(version);
@@ -43,7 +44,8 @@ fn act_as(leaf: &mut Leaf, officer: &str) {
     }
 }
 
-/// A harmless change to a reason, a removed entry, and two entries swapped, each at the returned entry.
+/// Returns an entry index and three logs tampered with at that index: by a harmless edit to a reason, by removing the
+/// entry, and by swapping it with the next.
 fn edits(version: Version) -> (usize, [Log; 3]) {
     let [mut changed, mut removed, mut reordered] = [log(version), log(version), log(version)];
     let entry = changed.last("approval_requested");
@@ -100,7 +102,7 @@ fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key(version: V
 #[apply(from_v3!)]
 fn a_fork_under_the_real_key_fails_against_a_kept_checkpoint_which_narrows_it_down(version: Version) {
     let (honest, (entry, [forked, ..])) = (log(version), edits(version));
-    assert!(forked.period().verified().verified, "no rule shows this change");
+    assert!(forked.period().verified().verified, "this change violates no rule");
     let (before, after) = (entry - 2, entry + 2);
     let kept = [honest.checkpoint(after), honest.checkpoint(before)];
     let range = format!("at an entry from {before} to {}", after - 1);
@@ -131,7 +133,7 @@ fn a_skipped_invented_or_repeated_draw_is_named(version: Version) {
     assert_caught(version, "selected", ["does not follow from its proof"; 2], |leaf| {
         selection(leaf).draw.iter_mut().for_each(|draw| draw.lot ^= 1);
     });
-    // Valid proofs: under a key of the forger's choice, and for a later visit.
+    // Both proofs are valid, but one uses the forger's own key and the other is for a later visit.
     for (key, later) in [(SecretKey([2; 32]), 0), (SecretKey([9; 32]), 1)] {
         assert_caught(version, "selected", ["not this visit's draw"; 2], |leaf| {
             let (selection, equipment) = (selection(leaf), SUSPECT.parse().unwrap());
@@ -281,7 +283,7 @@ fn a_release_by_one_officer_that_takes_two_is_named(version: Version) {
         ..
     } = log.leaves[entry].event.clone()
     else {
-        panic!("the second officer follows the first")
+        panic!("expected the second officer's ruling after the sealed one")
     };
     log.leaves[entry].event = Event::Adjudicated {
         inspection,
@@ -308,7 +310,7 @@ fn a_swapped_reading_is_named(version: Version) {
     log.files.insert(own, (Vec::new(), others.clone()));
     assert_both_fail(&log, entry, ["is not the file that the entry names"; 2]);
 
-    // The entry is changed to name the other file.
+    // Also forge the entry, so that it references the substituted file.
     for (kept, with) in [
         (others, "is not about this pass"),
         (weighing([8; 32], no, no.0), "is not signed with the key of that device"),

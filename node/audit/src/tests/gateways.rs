@@ -1,4 +1,4 @@
-//! The signatures of scanners' gateways.
+//! Tests the verification of gateway signatures on scanner records.
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use portcullis_domain::command::{ExternalBody, ScanCommand};
@@ -21,7 +21,8 @@ fn commitment(content: &[u8]) -> Digest {
     Digest::of(&[&SALT[..], content].concat())
 }
 
-/// The scanner has key 1, and then key 2. Hours later, a record that is signed with `key` is logged as `change` leaves it.
+/// Builds a log in which the scanner's key is rotated from seed 1 to seed 2. Hours later, a record is signed with
+/// `key_seed`, modified by `change` and logged.
 fn log(key: u8, change: fn(&mut Scan)) -> Log {
     let mut driver = LedgerDriver::at(Version::NEWEST);
     driver.tick_ms = 3_600_000;

@@ -1,4 +1,4 @@
-//! A pack is untrusted input. `PORTCULLIS_FUZZ_CASES` and `PORTCULLIS_FUZZ_SEED` give longer runs.
+//! Tests with corrupted and malicious packs. Set `PORTCULLIS_FUZZ_CASES` and `PORTCULLIS_FUZZ_SEED` for longer runs.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use super::assert_fails;
 use super::port::{log, trust};
 use crate::{Pack, SUMMARY, verify};
 
-/// For each case, its seed and 16 random numbers.
+/// Yields the seed, index and 16 random numbers of each fuzz case.
 fn cases(default: u64) -> impl Iterator<Item = ((u64, u64), [usize; 16])> {
     let setting = |name| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = setting("PORTCULLIS_FUZZ_SEED").unwrap_or(1);
@@ -50,7 +50,7 @@ fn a_corrupted_file_never_panics_and_corrupted_contents_never_pass(version: Vers
         corrupt(&mut bytes, &random[2..]);
         fs::write(file, &bytes).unwrap();
         let passes = Pack::open(&pack.path("")).is_ok_and(|pack| verify(&pack, Some(&trust()), &kept).0.verified);
-        // Texts have parts that carry no meaning, such as the copy of the checkpoint in a proof.
+        // Some corruption of text files is harmless, such as in a proof's unused copy of the checkpoint.
         let exact = file.parent().unwrap().ends_with("log")
             || file.extension().is_some_and(|one| one != "json" && one != "tlog-proof");
         assert!(!(passes && exact && bytes != original), "{case:?}: {}", file.display());

@@ -1,5 +1,6 @@
-//! Honest packs pass, and each forgery fails at its entry, also when the forger signs with the log's real key.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+//! Tests that valid packs pass and that each forgery fails at the forged entry, even if the forger has the log's
+//! signing key.
+#![allow(clippy::unwrap_used, reason = "tests may panic")]
 
 mod forgeries;
 mod gateways;

@@ -1,4 +1,4 @@
-//! A log that the ledger writes, with signed readings, and packs of it under the log's real key.
+//! Test fixtures: a ledger-generated log with signed readings, and packs of that log signed with its key.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -36,11 +36,11 @@ const DRAW: SecretKey = SecretKey([9; 32]);
 const LANE: LaneId = LaneId(1);
 const SCALE: [u8; 32] = [3; 32];
 
-/// What a forger with the log's key can change.
+/// An editable log. Packs are signed when written, so edits simulate a forger who has the log's key.
 #[derive(Clone, Default)]
 pub(super) struct Log {
     pub(super) leaves: Vec<Leaf>,
-    /// By digest, each with its salt.
+    /// The salt and content of each file, by digest.
     pub(super) files: BTreeMap<Digest, (Vec<u8>, Vec<u8>)>,
 }
 
@@ -49,7 +49,7 @@ struct Port {
     log: Log,
 }
 
-/// A pack on the disk.
+/// A pack in a temporary directory.
 pub(super) struct Written(TempDir);
 
 pub(super) fn signer() -> Signer {
@@ -63,7 +63,7 @@ pub(super) fn trust() -> Trust {
     }
 }
 
-/// One weighing, as it is kept.
+/// Returns one signed weighbridge reading in its stored encoding.
 pub(super) fn weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -> Vec<u8> {
     let reading = Reading {
         header: ReadingHeader {
@@ -92,7 +92,8 @@ pub(super) fn weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -
     to_bytes(&vec![signed])
 }
 
-/// An honest container leaves. A suspect one is held, and two officers lift its hold and release it.
+/// Builds the standard test log: a compliant container departs, then a suspect container is held until two officers
+/// lift the hold and release it.
 pub(super) fn log(version: Version) -> Log {
     let mut port = Port::new(version);
     port.scan(HONEST, -1000);
@@ -121,7 +122,8 @@ pub(super) fn log(version: Version) -> Log {
     port.into_log()
 }
 
-/// The suspect container is scanned and concluded with this weight. Then people send the commands that `then` gives for it.
+/// Builds a log in which the suspect container is scanned and concluded with the given weight of evidence. Then applies
+/// the `(principal, command)` pairs returned by `follow_up`.
 pub(super) fn log_with(
     version: Version,
     narcotics: i32,
@@ -218,7 +220,8 @@ impl Port {
 }
 
 impl Log {
-    /// The last entry of a kind. From the selection on, it is about the suspect container.
+    /// Returns the index of the last entry of `kind`. For selection and later stages, that entry concerns the suspect
+    /// container.
     pub(super) fn last(&self, kind: &str) -> usize {
         self.leaves.iter().rposition(|leaf| leaf.event.kind() == kind).unwrap()
     }
@@ -235,7 +238,7 @@ impl Log {
         self.leaves.iter().map(|leaf| leaf_hash(&leaf.bytes())).collect()
     }
 
-    /// The entries before `end`, with proofs for it and for the `kept` sizes.
+    /// Writes a period pack of the entries before `end`, with consistency proofs for `end` and each of `saved_sizes`.
     pub(super) fn period_until(&self, end: usize, kept: &[usize]) -> Written {
         let scope = Scope::Period {
             first_entry: 0,
@@ -248,7 +251,7 @@ impl Log {
         self.period_until(self.leaves.len(), &[])
     }
 
-    /// The case of the suspect container.
+    /// Writes a case pack for the suspect container.
     pub(super) fn case(&self, kept: &[usize]) -> Written {
         let announced = self.last("announced");
         let no = self.leaves[announced].event.subjects().inspections[0];
@@ -328,7 +331,7 @@ impl Written {
         self.0.path().join("pack").join(name)
     }
 
-    /// All its files.
+    /// Returns the sorted paths of all files in the pack.
     pub(super) fn files(&self) -> Vec<PathBuf> {
         let (mut files, mut directories) = (Vec::new(), vec![self.path("")]);
         while let Some(directory) = directories.pop() {

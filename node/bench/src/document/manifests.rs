@@ -1,4 +1,4 @@
-//! One vessel's manifest as CUSCAR and as ASYCUDA XML, with a bill for each container.
+//! Generates the same vessel manifest as CUSCAR and as ASYCUDA XML, with one bill per container.
 
 use super::company;
 
@@ -10,7 +10,7 @@ pub(super) const GOODS: [(&str, &str); 4] = [
     ("car tyres", "401110"),
 ];
 
-/// The importer and exporter of a container. One importer has every fourth.
+/// Returns the importer and exporter of a container. Every fourth container has the same importer.
 pub(super) fn traders(number: usize) -> [String; 2] {
     let importer = if number.is_multiple_of(4) { 0 } else { number % 1_999 };
     [importer, 2_000 + number % 499].map(|party| company(u32::MAX - party as u32))

@@ -1,4 +1,4 @@
-//! Runs the binary under test: as a node, one process at a time and always at the same address, and as the command line.
+//! Runs the binary under test as a node or as a CLI client. Only one node runs at a time, always at the same address.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::system::{Kind, System};
 
 /// The data directory, within a node's directory.
 pub(super) const DATA: &str = "data";
-/// The limit of any one step.
+/// Timeout for each step.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1800);
 /// Lets the system calls of a paused process finish.
 const PAUSE_DELAY: Duration = Duration::from_millis(200);
@@ -38,9 +38,9 @@ impl Node {
         Ok(Self { program, address })
     }
 
-    /// Starts a node in `dir`, waits until it leads, and returns its process id.
+    /// Starts a node in `dir`, waits until it becomes leader, and returns its process ID.
     pub(crate) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
-        // Not a complete configuration, whose newer keys an older binary would refuse.
+        // Write a minimal configuration, because an older binary would reject newer keys.
         let (config, address) = (dir.join("node.toml"), &self.address);
         let data = serde_json::to_string(&dir.join(DATA)).context("--dir: expected a UTF-8 path")?;
         let text =
@@ -66,7 +66,7 @@ impl Node {
         self.command(dir, &[&["cluster"], arguments].concat()).await
     }
 
-    /// The same for any command.
+    /// Runs a `portcullis` command in `dir`, and returns its JSON output.
     pub(crate) async fn command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
         let mut command = Command::new(&self.program);
         command
@@ -90,7 +90,7 @@ impl Node {
     }
 }
 
-/// Copies the data directory of the running node, which is paused meanwhile.
+/// Pauses the running node, copies its data directory and resumes it.
 pub(super) async fn copy_data(harness: &mut Harness, from: &Path, to: &Path) -> anyhow::Result<()> {
     let server = harness.systems[0].server(1)?;
     server.pause();

@@ -1,4 +1,4 @@
-//! Times a restart, backups to a store and a restore from it.
+//! Times a restart, full and incremental backups, and a restore.
 
 use std::path::Path;
 
@@ -12,27 +12,27 @@ use crate::cpu::written_bytes;
 use crate::harness::Harness;
 
 const INCREMENTAL_BACKUPS: u32 = 8;
-/// Five minutes of a port with 3,000 visits a day.
+/// Five minutes of traffic at 3,000 visits per day.
 const VISITS_BETWEEN_BACKUPS: u32 = 10;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Recovery {
-    /// From the start of the process to a linearizable read.
+    /// Time from process start to the first linearizable read.
     pub(super) restart_s: f64,
     pub(super) full_backup_s: f64,
     pub(super) full_backup_mb: f64,
     pub(super) incremental_mean_s: f64,
     pub(super) incremental_mean_mb: f64,
     pub(super) incremental_max_mb: f64,
-    /// The node's own disk writes for each incremental backup and its visits.
+    /// The node's mean disk writes per incremental backup, including the visits since the previous backup.
     pub(super) incremental_node_written_mb: f64,
-    /// From the start of `cluster restore` to a linearizable read.
+    /// Time from the start of `cluster restore` to the first linearizable read.
     pub(super) restore_serving_s: f64,
-    /// Until `cluster wait` has passed too, and a search finds the last visit.
+    /// Time from the start of `cluster restore` until `cluster wait` succeeds and a search finds the last visit.
     pub(super) restore_indexed_s: f64,
 }
 
-/// `dir` has a copy of the data after this many `visits`.
+/// Measures recovery from the copy of the data in `dir`, which contains `visits` visits.
 pub(super) async fn measure(
     harness: &mut Harness,
     node: &Node,

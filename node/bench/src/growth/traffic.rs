@@ -1,4 +1,5 @@
-//! Complete visits as EDIFACT: a manifest with two parties, the discharge, and a gate-out with haulier, driver and plate.
+//! Generates complete visits as EDIFACT messages: a manifest with two parties, the discharge, and a gate-out with
+//! haulier, driver and plate.
 
 use std::time::Duration;
 
@@ -19,11 +20,11 @@ use crate::document::{company, import_list};
 use crate::search::search;
 
 const LIST_ENTRIES: u32 = 2_000;
-/// The consignees, and as many consignors.
+/// Number of distinct consignees, and also of consignors.
 const TRADERS: u32 = 20_000;
 const DRIVERS: u32 = 5_000;
 const HAULIERS: u32 = 200;
-/// The limit of a call, and of the selection of a batch.
+/// Timeout for an RPC, and for the selection of a batch.
 const CALL_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(50);
 
@@ -61,12 +62,12 @@ impl Traffic {
         })
     }
 
-    /// The visits so far.
+    /// Returns the number of completed visits.
     pub(super) fn visits(&self) -> u32 {
         self.visits
     }
 
-    /// Takes `count` containers through the port, and waits until the search index has them.
+    /// Runs `count` complete visits and waits until they are indexed for search.
     pub(super) async fn visit(&mut self, count: u32) -> anyhow::Result<()> {
         let vessel = format!("TDT+20+V{}+1++EXL:172:20+++9000015:146::EXAMPLE STAR'", self.visits);
         let (mut manifest, mut consignments, mut discharge, mut gate_out) =
@@ -104,7 +105,7 @@ impl Traffic {
         self.find(self.visits - 1).await
     }
 
-    /// Distinct for a million visits, and in no order, like real container numbers.
+    /// Returns the container number of a visit. Numbers are unique for a million visits and unordered, like real ones.
     fn container(&self, visit: u32) -> String {
         String::from_utf8_lossy(&self.series.container(u64::from(visit) * 618_041 % 1_000_000)).into_owned()
     }
@@ -134,7 +135,7 @@ impl Traffic {
         Ok(counts)
     }
 
-    /// Waits until a linearizable read finds no container that is still to be selected.
+    /// Waits until a linearizable read finds no container awaiting selection.
     pub(super) async fn wait_until_selected(&self) -> anyhow::Result<()> {
         let request = pb::ListInspectionsRequest {
             stages: vec![pb::Stage::Announced.into(), pb::Stage::Profiled.into()],
@@ -161,7 +162,7 @@ impl Traffic {
         }
     }
 
-    /// Waits for the search index, and checks that it has a visit.
+    /// Waits for the search index to catch up, and checks that it contains the visit.
     pub(super) async fn find(&self, visit: u32) -> anyhow::Result<()> {
         let request = pb::SearchInspectionsRequest {
             container: self.container(visit),
@@ -177,7 +178,7 @@ impl Traffic {
     }
 }
 
-/// A pseudo-random number that is the same in every run.
+/// Returns a deterministic pseudo-random number.
 fn draw(visit: u32, stream: u32) -> u32 {
     let Digest([a, b, c, d, ..]) = Digest::of([visit, stream].map(u32::to_be_bytes).as_flattened());
     u32::from_be_bytes([a, b, c, d])

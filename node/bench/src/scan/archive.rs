@@ -1,4 +1,5 @@
-//! `bench scan --archive`: a gateway process beside many old files, and the time until its outages raise alarms.
+//! `bench scan --archive`: measures a gateway that watches a directory with many old files, and the time until outages
+//! raise alarms.
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
@@ -23,17 +24,17 @@ use crate::growth::node::Node;
 use crate::harness::{Harness, Interrupt};
 
 const SCANS_PER_DAY: u32 = 500;
-/// Long enough to include the periodic reading of a directory of 200,000 files.
+/// Long enough to include the periodic full listing of a directory with 200,000 files.
 const IDLE_WINDOW: Duration = Duration::from_secs(28);
 /// The first polls read the whole archive.
 const WARM_UP: Duration = Duration::from_secs(5);
 const POLL_TIMEOUT: Duration = Duration::from_secs(90);
-/// The longest wait for the case, and for the alarms.
+/// Maximum wait for the case to appear, and for each alarm.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(75);
-/// A directory with the newest file, so that every poll of any release opens it once.
+/// Used to count polls. This directory holds the newest file, so every gateway version opens it once per poll.
 const MARKER: &str = "latest";
 
-/// A time is missing if it exceeds [`RESULT_TIMEOUT`].
+/// The optional durations are `None` if they exceed [`RESULT_TIMEOUT`].
 #[derive(Debug, Serialize)]
 struct Measured {
     old_files: u32,
@@ -78,7 +79,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[
     Ok(Exit::Ok.into())
 }
 
-/// Writes records and empty images in turn, from two days ago backwards.
+/// Writes pairs of a record and an empty image, dated backwards from two days ago.
 fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt) -> anyhow::Result<()> {
     for nth in 0..files {
         interrupt.check()?;
@@ -102,7 +103,7 @@ fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt
     Ok(())
 }
 
-/// Registers a scanner, and starts a gateway for the folder of its name.
+/// Registers scanner `name`, and starts a gateway that watches the directory of the same name.
 async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Child> {
     let (marker, config) = (dir.join(name).join(MARKER), format!("{name}.toml"));
     fs::create_dir_all(&marker)?;
@@ -125,7 +126,7 @@ async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Ch
         .context("starting the gateway")
 }
 
-/// Counts the polls until the first one after `window`.
+/// Counts the gateway's polls, up to and including the first poll after `window` has elapsed.
 async fn count_polls(opens: &mut File, window: Duration) -> anyhow::Result<u32> {
     let (began, mut polls) = (Instant::now(), 0);
     loop {
@@ -197,7 +198,7 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     deliver(&today, images, 0)?;
     let container = format!("{OWNER_CODE}0000000");
     let has_case = async || {
-        // A command takes CPU from the gateway, so none runs before it has printed the submission.
+        // CLI commands compete with the gateway for CPU, so wait until the gateway has printed the submission.
         let is_submitted = fs::metadata(dir.join("large.out")).is_ok_and(|file| file.len() > 0);
         let show = ["inspection", "show", &container];
         is_submitted

@@ -1,6 +1,8 @@
-//! The scenario: four lanes each scan a truck a minute, first come, first served, and one fails for the second of four hours.
+//! Simulates a lane outage. Four lanes each scan one truck per minute in FIFO order, and one lane is down for the
+//! second hour of a four-hour run.
 //!
-//! Both strategies get the same trucks. Round robin learns of the failure when the scheduler does, and then diverts that lane's queue.
+//! Both strategies get the same trucks. Round robin detects the failure at the same time as the scheduler, and then
+//! diverts that lane's queue.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -35,7 +37,7 @@ struct Truck {
 /// The queues at the lanes under one strategy.
 #[derive(Default)]
 struct Yard {
-    /// Each truck, with the minute at which it reaches the lane.
+    /// The `(truck, minute it reaches the lane)` pairs queued for each lane.
     queues: [VecDeque<(usize, u64)>; LANES.len()],
     scanned_in_time: usize,
 }
@@ -50,7 +52,7 @@ impl Yard {
         }
     }
 
-    /// Returns the lanes and trucks that are scanned in this minute.
+    /// Advances the queues by one minute and returns the scanned `(lane, truck)` pairs.
     fn scan(&mut self, minute: u64, trucks: &[Truck]) -> Vec<(usize, usize)> {
         let mut scanned = Vec::new();
         for (lane, queue) in self.queues.iter_mut().enumerate() {

@@ -36,7 +36,7 @@ fn scanner_id(lane: LaneId, sensor: Modality) -> DeviceId {
 }
 
 impl Terminal {
-    /// Its policy requires a portal record and an X-ray image of every container.
+    /// Creates a terminal whose policy requires a radiation portal record and an X-ray image of every container.
     pub(super) fn new() -> Result<Self, Refusal> {
         let id: TerminalId = "bench".parse().expect("the name is valid");
         let mut driver = LedgerDriver::at(Version::NEWEST);

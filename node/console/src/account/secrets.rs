@@ -25,7 +25,8 @@ pub(super) fn recovery_codes() -> Vec<String> {
     (0..10).map(|_| grouped(&random_base32(16), "-")).collect()
 }
 
-/// A TOTP key as QR code, text and hidden field. A refused form keeps its key, which the phone already has.
+/// Renders a TOTP key as a QR code, text and a hidden field. A rejected form reuses the submitted key, because the
+/// phone has already stored it.
 pub(super) fn key_field(user: &str, sent: &str) -> Markup {
     let key = match sent.len() == KEY_CHARACTERS && sent.bytes().all(|byte| BASE32.contains(&byte)) {
         true => sent.to_owned(),
@@ -48,7 +49,7 @@ fn key_uri(user: &str, key: &str) -> String {
     format!("{uri}?secret={key}&issuer=Portcullis")
 }
 
-/// Black on white in every colour scheme, since not all apps read an inverted code.
+/// Renders a QR code. It is black on white in every colour scheme, since some apps cannot read an inverted code.
 fn qr_code(text: &str) -> Markup {
     let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Medium) else {
         return Markup::default();
