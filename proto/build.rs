@@ -1,11 +1,11 @@
-//! Compiles the contract without protoc: protox parses the files, tonic's generator writes the Rust.
+//! Compiles the protobuf API without protoc: protox parses the files and tonic generates the Rust code.
 
 use std::path::{Path, PathBuf};
 
 use prost::Message as _;
 use protox::prost_reflect::prost_types::FileDescriptorSet;
 
-/// The public contract.
+/// The package of the public API.
 const PACKAGE: &str = "portcullis.v1";
 
 /// Methods that were added to a service after its release.
@@ -23,12 +23,13 @@ const ADDED_METHODS: [&str; 11] = [
     "withdraw_cause",
 ];
 
-/// Messages that were released with `Eq` and `Hash`, which prost stops deriving once a message has a list of messages.
+/// Messages that were released with `Eq` and `Hash`. prost stops deriving these once a message gains a repeated message
+/// field.
 const RELEASED_WITH_EQ: [&str; 2] = ["DriftSpectrum", "Node"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // Asked when it runs: a script that was built in another checkout would look there.
-    let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("cargo says where the crate is")?;
+    // Read at run time: with `env!`, a cached build script from another checkout would use that checkout's path.
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("CARGO_MANIFEST_DIR is not set")?;
     let root = Path::new(&folder);
     let mut files = Vec::new();
     collect(&root.join("portcullis"), &mut files)?;
@@ -51,11 +52,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// Lets added methods answer `UNIMPLEMENTED` by default, so that implementations of the released traits still compile.
-/// tonic's `generate_default_stubs` would remove the traits' associated stream types.
+/// Gives each added method a default body that returns `UNIMPLEMENTED`, so that implementations of the released traits
+/// still compile. tonic's `generate_default_stubs` is not used, because it removes the traits' associated stream types.
 fn with_default_bodies(mut code: String) -> Result<String, String> {
     for method in ADDED_METHODS {
-        // The client's method of that name begins with `pub`.
+        // The two leading spaces exclude the client's `pub async fn` of the same name.
         let end = code
             .find(&format!("  async fn {method}("))
             .and_then(|start| Some(start + code[start..].find(';')?))
@@ -66,7 +67,8 @@ fn with_default_bodies(mut code: String) -> Result<String, String> {
     Ok(code)
 }
 
-/// The messages of the public API alone: no comments, source positions, services or internal package.
+/// Returns descriptors of only the public messages, without comments, source positions, services or the internal
+/// package.
 fn messages(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
     let mut stripped = descriptors.clone();
     stripped.file.retain(|file| file.package() != "portcullis.internal.v1");
@@ -77,8 +79,8 @@ fn messages(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
     stripped
 }
 
-/// What each request of the public contract is for, of the methods with one request and one answer. A request with a
-/// `context` asks for a write.
+/// Generates a `Call` impl for the request type of each unary method in the public API. A request with a `context`
+/// field is a write.
 fn calls(descriptors: &FileDescriptorSet) -> String {
     let mut text = String::new();
     for file in descriptors.file.iter().filter(|file| file.package() == PACKAGE) {
@@ -121,14 +123,15 @@ fn calls(descriptors: &FileDescriptorSet) -> String {
     text
 }
 
-/// The kinds of events: the names of the fields that hold their details, but for `lane_switched`, whose events are of the kinds
-/// `lane_opened` and `lane_closed`, and `moved`, whose events are `arrived` and `routing_changed`.
+/// Returns the event kinds, which are the names of the `oneof` fields of `Event`. There are two exceptions:
+/// `lane_switched` events have the kinds `lane_opened` and `lane_closed`, and `moved` events have `arrived` and
+/// `routing_changed`.
 fn event_kinds(descriptors: &FileDescriptorSet) -> Vec<&str> {
     let messages = descriptors.file.iter().flat_map(|file| &file.message_type);
     let fields = messages
         .filter(|one| one.name() == "Event")
         .flat_map(|event| &event.field);
-    // An optional field is in a group of its own.
+    // Skip proto3 optional fields, each of which has a synthetic oneof.
     let details = fields.filter(|field| field.oneof_index.is_some() && !field.proto3_optional());
     details
         .flat_map(|field| match field.name() {

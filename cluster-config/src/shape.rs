@@ -1,4 +1,4 @@
-//! The whole file as serde reads and writes it. Sections are written in the order of the fields of [`Shape`].
+//! The serde representation of the whole config file. Sections are serialized in the field order of [`Shape`].
 
 use portcullis_domain::lane::LaneSpec;
 use serde::{Deserialize, Serialize};
@@ -65,15 +65,17 @@ pub(crate) struct Shape {
     pub(crate) lanes: Vec<LaneShape>,
 }
 
-/// A file that loads to this configuration, with every key, so that it does not change with the defaults of a later
-/// version. What no file can say (a node id beyond 63 bits, a path that is not UTF-8, parts of a millisecond) is written
-/// as near as possible.
+/// Serializes `config` as TOML. Defaults are written explicitly, so that the file keeps its meaning if a later version
+/// changes them.
+///
+/// Values that the file cannot represent (a node id beyond 63 bits, a non-UTF-8 path, fractions of a millisecond) are
+/// approximated.
 #[must_use]
 pub fn to_toml(config: &NodeConfig) -> String {
-    toml::to_string(&Shape::from(config)).expect("texts, truths and numbers below 2^63 are TOML")
+    toml::to_string(&Shape::from(config)).expect("TOML supports strings, booleans and numbers below 2^63")
 }
 
-/// A file that defines these lanes.
+/// Serializes `lanes` as `[[lanes]]` TOML tables.
 #[must_use]
 pub fn lanes_to_toml(lanes: &[LaneSpec]) -> String {
     #[derive(Serialize)]
@@ -81,7 +83,7 @@ pub fn lanes_to_toml(lanes: &[LaneSpec]) -> String {
         lanes: Vec<LaneShape>,
     }
     let lanes = lanes.iter().map(LaneShape::from).collect();
-    toml::to_string(&Lanes { lanes }).expect("texts, truths and numbers below 2^63 are TOML")
+    toml::to_string(&Lanes { lanes }).expect("TOML supports strings, booleans and numbers below 2^63")
 }
 
 impl From<&NodeConfig> for Shape {

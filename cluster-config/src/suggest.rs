@@ -1,12 +1,14 @@
-//! What to say about a key that nobody knows.
+//! "Did you mean" suggestions for unknown config keys.
 
 use crate::error::Problem;
 use crate::origin::Origin;
 use crate::schema::FILE;
 use crate::table::{Table, join};
 
-/// An unknown key of a table: the nearest known one, and all that the table knows. `path` is that of the table, with
-/// positions in lists. `others` are names of this layer that are known but are not keys.
+/// Builds the error for an unknown key in `table`, suggesting the closest match and listing the valid keys.
+///
+/// `path` is the table's path, including list indices. `extra_names` are further candidates that are valid in this
+/// config layer but are not keys.
 pub(crate) fn unknown(table: &'static Table, path: &str, name: &str, origin: &Origin, others: &[&str]) -> Problem {
     let known: Vec<&str> = table.keys.iter().map(|key| key.name).collect();
     let what = if path.is_empty() {
@@ -28,7 +30,8 @@ pub(crate) fn unknown(table: &'static Table, path: &str, name: &str, origin: &Or
     }
 }
 
-/// The path of the one key of this very name in another table that is no list: a key under the wrong heading.
+/// Detects a key placed under the wrong header. Returns its path if exactly one table has a key called `name`, ignoring
+/// the root table and arrays of tables.
 fn elsewhere(name: &str) -> Option<String> {
     let mut paths = FILE
         .all()
@@ -39,7 +42,7 @@ fn elsewhere(name: &str) -> Option<String> {
     paths.next().filter(|_| paths.next().is_none())
 }
 
-/// The candidate that is spelled most alike, if it is alike at all.
+/// Returns the candidate most similar to `name`, if any is similar enough.
 fn nearest<'a>(name: &str, candidates: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     const ALIKE: f64 = 0.8;
     candidates

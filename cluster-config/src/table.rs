@@ -1,28 +1,27 @@
-//! The types that describe tables and keys.
+//! Schema types that describe the config file's tables and keys.
 
 use serde::de::DeserializeOwned;
 
 /// One hour. No timer of the cluster should be longer, so this catches a value in the wrong unit.
 pub(crate) const TIMER_MAX_MS: i64 = 3_600_000;
 
-/// A table of the file.
+/// The schema of a TOML table.
 #[derive(Debug)]
 pub(crate) struct Table {
-    /// Its TOML header, such as `[raft]` or `[[lanes.devices]]`; empty for the root table.
+    /// The TOML header, such as `[raft]` or `[[lanes.devices]]`; empty for the root table.
     pub(crate) heading: &'static str,
-    /// Its description in the reference.
+    /// The description in the configuration reference.
     pub(crate) about: &'static str,
-    /// Its keys.
     pub(crate) keys: &'static [Key],
 }
 
-/// A key of a table.
+/// The schema of one key in a table.
 #[derive(Debug)]
 pub(crate) struct Key {
     pub(crate) name: &'static str,
     pub(crate) kind: Kind,
     pub(crate) preset: Preset,
-    /// Its description in the reference, with the reason for its default.
+    /// The description in the configuration reference, including the reason for the default.
     pub(crate) about: &'static str,
 }
 
@@ -31,15 +30,15 @@ pub(crate) struct Key {
 pub(crate) enum Kind {
     /// A non-empty string.
     Text,
-    /// One of these words.
+    /// One of the listed strings.
     Word(&'static [&'static str]),
     /// True or false.
     Bool,
     /// An integer in this inclusive range.
     Integer(i64, i64),
-    /// A number above 0, at most this.
+    /// A positive number with the given inclusive maximum.
     Factor(f64),
-    /// A list of integers from 1.
+    /// A list of positive integers.
     Numbers,
     /// A list of non-empty strings.
     Texts,
@@ -52,26 +51,26 @@ pub(crate) enum Kind {
 /// The default of a key.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Preset {
-    /// None: the key must be set.
+    /// No default: the key must be set.
     Required,
-    /// None: the key is optional, and the text says what omitting it means.
+    /// No default: the key is optional. The string documents the effect of omitting it.
     Absent(&'static str),
-    /// This value, as TOML.
+    /// The default value, in TOML syntax.
     Value(&'static str),
 }
 
 impl Table {
-    /// The key of this name.
+    /// Looks up a key by name.
     pub(crate) fn key(&self, name: &str) -> Option<&'static Key> {
         self.keys.iter().find(|key| key.name == name)
     }
 
-    /// Its path without list positions, such as `lanes.devices`; empty for the root table.
+    /// Returns the table's path without list indices, such as `lanes.devices`; empty for the root table.
     pub(crate) fn path(&self) -> &'static str {
         self.heading.trim_matches(['[', ']'])
     }
 
-    /// The shape with every key at its default. Panics if the table has a required key.
+    /// Deserializes the table with every key at its default. Panics if the table has a required key.
     pub(crate) fn defaults<Shape: DeserializeOwned>(&self) -> Shape {
         let lines = self.keys.iter().filter_map(|key| match key.preset {
             Preset::Value(value) => Some(format!("{} = {value}\n", key.name)),
@@ -80,7 +79,7 @@ impl Table {
         toml::from_str(&lines.collect::<String>()).expect("the defaults fit the shape")
     }
 
-    /// The table's name in messages and in the reference.
+    /// Returns the table's name for messages and the configuration reference.
     pub(crate) fn heading(&self) -> &'static str {
         match self.heading {
             "" => "the file",
@@ -88,7 +87,7 @@ impl Table {
         }
     }
 
-    /// This table and all below it, in the order of the file.
+    /// Returns this table and all nested tables, in file order.
     pub(crate) fn all(&'static self) -> Vec<&'static Self> {
         let below = self.keys.iter().filter_map(|key| match key.kind {
             Kind::Table(table) | Kind::Tables(table) => Some(table),
@@ -97,14 +96,14 @@ impl Table {
         std::iter::once(self).chain(below.flat_map(Self::all)).collect()
     }
 
-    /// The path of one of its keys.
+    /// Returns the dotted path of the key `name` in this table.
     pub(crate) fn path_of(&self, name: &str) -> String {
         join(self.path(), name)
     }
 }
 
 impl Kind {
-    /// The expected value, for messages and the reference.
+    /// Describes the expected value, for messages and the configuration reference.
     pub(crate) fn expected(self) -> String {
         match self {
             Self::Text => "a non-empty string".to_owned(),

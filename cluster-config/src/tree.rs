@@ -1,4 +1,4 @@
-//! Values that know where they were written.
+//! A tree of TOML values, each annotated with its origin for error messages.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,30 +9,31 @@ use toml::de::{DeTable, DeValue};
 
 use crate::origin::Origin;
 
-/// A value and its place.
+/// A value and its origin.
 #[derive(Debug, Clone)]
 pub(crate) struct Located {
     pub(crate) value: Value,
     pub(crate) origin: Origin,
 }
 
-/// What TOML can say. Its nesting is bounded by the parser.
+/// A TOML value. The parser limits the nesting depth.
 #[derive(Debug, Clone)]
 pub(crate) enum Value {
     Text(String),
     Integer(i64),
     Float(f64),
     Bool(bool),
-    /// A date, or a number beyond 64 bits: nothing here takes one, so that its text is enough.
+    /// A date or a number beyond 64 bits, as (type description, source text). No key accepts such a value, so it is not
+    /// parsed further.
     Other(&'static str, String),
     List(Vec<Located>),
     Table(Fields),
 }
 
-/// The keys of a table.
+/// The entries of a table, by key.
 pub(crate) type Fields = BTreeMap<String, Field>;
 
-/// A key's place and its value.
+/// A table entry: the origin of the key, and the value.
 #[derive(Debug, Clone)]
 pub(crate) struct Field {
     pub(crate) key: Origin,
@@ -40,7 +41,7 @@ pub(crate) struct Field {
 }
 
 impl Value {
-    /// What it is, for messages.
+    /// Describes the value's type, for error messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Self::Text(_) => "a string",
@@ -53,7 +54,7 @@ impl Value {
         }
     }
 
-    /// Shortened to what fits a line of a message.
+    /// Formats the value, truncated to fit on one line of an error message.
     pub(crate) fn short(&self) -> String {
         const LONGEST: usize = 60;
         let text = self.to_string();
@@ -95,7 +96,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// A parsed table with places.
+/// Converts a parsed table, annotating each key and value with its origin.
 pub(crate) fn locate_table(table: &DeTable<'_>, place: &dyn Fn(Range<usize>) -> Origin) -> Fields {
     table
         .iter()
@@ -109,7 +110,7 @@ pub(crate) fn locate_table(table: &DeTable<'_>, place: &dyn Fn(Range<usize>) -> 
         .collect()
 }
 
-/// A parsed value with places.
+/// Converts a parsed value, annotating it and any nested values with their origins.
 pub(crate) fn locate(value: &Spanned<DeValue<'_>>, place: &dyn Fn(Range<usize>) -> Origin) -> Located {
     let origin = place(value.span());
     let value = match value.get_ref() {
@@ -130,7 +131,7 @@ pub(crate) fn locate(value: &Spanned<DeValue<'_>>, place: &dyn Fn(Range<usize>) 
     Located { value, origin }
 }
 
-/// The plain TOML of a table, for serde.
+/// Strips the origins from a table so that serde can deserialize it.
 pub(crate) fn plain_table(fields: &Fields) -> toml::Table {
     fields
         .iter()

@@ -11,7 +11,7 @@ use crate::schema::{
 use crate::shape::Shape;
 use crate::validator::Validator;
 
-/// Turns a shape into a configuration. `settings` says where each value was written.
+/// Validates the deserialized file and converts it to a configuration. `settings` provides the origin of each value.
 pub(crate) fn validate(shape: Shape, settings: &[Setting]) -> Result<NodeConfig, Vec<Problem>> {
     let mut validator = Validator::new(settings);
     let tls = tls::validate(&mut validator, &shape.tls);

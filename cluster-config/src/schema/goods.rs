@@ -1,4 +1,4 @@
-//! `[goods]`: the port's own vague goods descriptions.
+//! `[goods]`: port-specific terms that make a goods description vague.
 
 use crate::macros::table;
 use crate::validator::Validator;
@@ -10,7 +10,7 @@ table! {
     pub(super) static GOODS = "[goods]",
         "Checks of goods descriptions. The node that receives a declaration checks it, so this should be the same on every node.";
 
-    /// How goods descriptions are checked.
+    /// Settings for checking goods descriptions.
     #[derive(Debug, Clone, PartialEq, Eq, Default)]
     pub struct GoodsSection {
         /// Words and phrases that count as vague, besides the built-in ones.
@@ -24,7 +24,7 @@ table! {
 }
 
 impl GoodsSection {
-    /// An empty table is not written, so that earlier releases can read the file.
+    /// An empty table is omitted when serializing, so that earlier releases can read the file.
     pub(crate) fn is_default(&self) -> bool {
         self.vague_terms.is_empty()
     }

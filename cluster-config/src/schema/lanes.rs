@@ -33,7 +33,7 @@ table! {
         }
         usual_pass_s: u32 {
             Integer(1, 86_400), Value("120"),
-            "Typical duration of a pass, seconds of the port's clock. The scheduler's initial estimate.",
+            "Typical duration of a pass, in seconds of the port's clock. The scheduler's initial estimate.",
         }
         scheduled: bool {
             Bool, Value("true"),
@@ -70,7 +70,7 @@ table! {
     }
 }
 
-/// The ids used so far, each with the key that set it.
+/// Maps each id seen so far to the config key that set it, to report duplicates.
 #[derive(Default)]
 struct UsedIds {
     lanes: BTreeMap<u32, String>,

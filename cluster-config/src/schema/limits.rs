@@ -11,69 +11,69 @@ const QUEUE_MAX: i64 = 65_536;
 
 section! {
     pub(super) static LIMITS = "[limits]",
-        "Timeouts, rate limits and queue sizes. Every queue is bounded. A client that hits a limit is told so and may \
+        "Timeouts, rate limits and queue sizes. Every queue is bounded. A client that hits a limit gets an error and may \
          retry.";
 
     struct LimitsShape;
 
-    /// Bounds of everything that waits.
+    /// Timeouts, rate limits and queue sizes.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct LimitsSection {
-        /// Largest gRPC message, bytes.
+        /// Maximum gRPC message size, in bytes.
         pub message_bytes: usize {
             Integer(65_536, 67_108_864), Value("4194304"),
-            "Maximum gRPC message size, bytes. 4 MiB matches the usual default of gRPC clients in all languages.",
+            "Maximum gRPC message size in bytes. 4 MiB matches the usual default of gRPC clients in all languages.",
         }
-        /// Longest call.
+        /// Call timeout, unless the client sets an earlier deadline.
         pub call: Duration as call_ms in Millis {
             Integer(10, 600_000), Value("10000"),
-            "Call timeout, milliseconds, if the client set no deadline or a later one. 10 s covers several leader \
+            "Call timeout in milliseconds, if the client set no deadline or a later one. 10 s covers several leader \
              failovers.",
         }
-        /// Longest silence on a stream.
+        /// Idle timeout of streams.
         pub stream_idle: Duration as stream_idle_ms in Millis {
             Integer(100, TIMER_MAX_MS), Value("30000"),
-            "Idle timeout of streams, milliseconds. Disconnects a client that stops reading events or raw readings, \
+            "Idle timeout of streams in milliseconds. Disconnects a client that stops reading events or raw readings, \
              and a device whose lane stops accepting its messages. A silent device is always disconnected after 5 s.",
         }
-        /// Commands that wait for their outcome.
+        /// Maximum number of commands in flight.
         pub proposals: usize {
             Integer(1, QUEUE_MAX), Value("16384"),
             "Maximum number of commands in flight; a command counts once more for each 4 KiB of its size. Beyond it, \
              unary calls are told to retry and streams get backpressure. The default lets a stream of batches keep the \
              log busy while it waits for disks.",
         }
-        /// Messages that wait for one actor.
+        /// Maximum number of queued messages per actor.
         pub mailbox: usize {
             Integer(1, QUEUE_MAX), Value("256"),
             "Maximum number of queued messages per actor. The default exceeds the evidence steps of a whole pass \
              (240), so a full mailbox indicates a stuck actor.",
         }
-        /// Clients that follow events.
+        /// Maximum number of event streams on this node.
         pub watchers: usize {
             Integer(1, QUEUE_MAX), Value("256"),
             "Maximum number of event streams on this node. Each holds a position and a buffer; 256 consoles and \
              systems are enough for a large port.",
         }
-        /// Devices attached to this node.
+        /// Maximum number of devices attached to this node.
         pub attached_devices: usize {
             Integer(1, QUEUE_MAX), Value("1024"),
             "Maximum number of devices attached to this node. The default allows 32 lanes of 32 devices on one node.",
         }
-        /// Calls of one name in a second.
+        /// Rate limit per authenticated identity.
         pub calls_per_second: u32 {
             Integer(10, 1_000_000), Value("500"),
-            "Rate limit per authenticated name on this node, in calls per second; applies with mTLS. Stream messages \
+            "Rate limit per client identity on this node, in calls per second; applies with mTLS. Stream messages \
              are not counted, and a denied call counts as many calls. The busiest port announces three containers a \
              second.",
         }
-        /// Connections of one name.
+        /// Connection limit per authenticated identity.
         pub connections_each: usize {
             Integer(1, QUEUE_MAX), Value("128"),
-            "Connection limit per authenticated name on this node; applies with mTLS. Most clients need one. An \
+            "Connection limit per client identity on this node; applies with mTLS. Most clients need one. An \
              address without a certificate may have eight times as many, because browsers share addresses.",
         }
-        /// Reads of one name in ten minutes that raise a security alarm.
+        /// Number of reads by one identity within ten minutes that raises a security alarm.
         // Omitted at its default, so that 0.2.0 can read a file that this version wrote.
         #[serde(skip_serializing_if = "is_default_bulk_reads")]
         pub bulk_reads: u32 {

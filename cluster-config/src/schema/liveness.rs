@@ -15,31 +15,31 @@ section! {
 
     struct LivenessShape;
 
-    /// Timers of the failure detector, real time.
+    /// Failure detector timeouts, in real time.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct LivenessSection {
-        /// How often a node reports.
+        /// Interval between a node's load reports.
         pub beat: Duration as beat_ms in Millis {
             Integer(10, TIMER_MAX_MS), Value("250"),
-            "Interval between a node's load reports, milliseconds.",
+            "Interval between a node's load reports, in milliseconds.",
         }
-        /// Silence after which a node gets no new work.
+        /// Timeout after which an unresponsive node gets no new work.
         pub suspect: Duration as suspect_ms in Millis {
             Integer(20, TIMER_MAX_MS), Value("1000"),
-            "Timeout after which a silent node gets no new work, milliseconds. At least twice `beat_ms`; 1000 is four \
+            "Timeout after which a silent node gets no new work, in milliseconds. At least twice `beat_ms`; 1000 is four \
              missed reports.",
         }
-        /// Silence after which its actors are placed elsewhere.
+        /// Timeout after which an unresponsive node's actors fail over to other nodes.
         pub down: Duration as down_ms in Millis {
             Integer(30, TIMER_MAX_MS), Value("3000"),
-            "Timeout after which a silent node's actors fail over to other nodes, milliseconds. Above `suspect_ms` and \
+            "Timeout after which a silent node's actors fail over to other nodes, in milliseconds. Above `suspect_ms` and \
              `suspend_ms`. An aborted pass must be repeated, so a premature failover is costly: 3000 outlasts an \
              election and a short stall.",
         }
         /// Time without a quorum after which a node suspends its actors.
         pub suspend: Duration as suspend_ms in Millis {
             Integer(30, TIMER_MAX_MS), Value("2000"),
-            "Timeout after which a node without a quorum suspends its actors, milliseconds. Above \
+            "Timeout after which a node without a quorum suspends its actors, in milliseconds. Above \
              `raft.election_max_ms`, so that a normal election suspends nothing, and below `down_ms`, so that the old \
              owner has usually stopped before the new one starts.",
         }

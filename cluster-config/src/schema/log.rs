@@ -11,15 +11,15 @@ section! {
 
     struct LogShape;
 
-    /// What the node writes about itself.
+    /// Diagnostic logging settings.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct LogSection {
-        /// In which form.
+        /// The output format.
         pub format: LogFormat {
             Word(&["text", "json"]), Value("\"text\""),
             "`text` for people, `json` for log collectors.",
         }
-        /// What: levels by target, in the notation of `tracing_subscriber::EnvFilter`.
+        /// Log levels by target, in the syntax of `tracing_subscriber::EnvFilter`.
         pub filter: String {
             Text, Value("\"info\""),
             "A log level, or targets with levels such as `info,portcullis_consensus=debug`. At info, a container \
@@ -28,12 +28,12 @@ section! {
     }
 }
 
-/// The form of log lines.
+/// The format of log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -41,7 +41,7 @@ impl Convert<LogFormat> for Plain {
     type Written = String;
 
     fn read(word: &String) -> LogFormat {
-        // The schema has already refused any other word.
+        // Schema validation has already rejected any other value.
         match word.as_str() {
             "json" => LogFormat::Json,
             _ => LogFormat::Text,
@@ -57,7 +57,7 @@ impl Convert<LogFormat> for Plain {
 }
 
 pub(crate) fn validate(validator: &mut Validator<'_>, shape: &LogShape) -> LogSection {
-    // The node reads it with the same parser when it starts.
+    // The node uses the same parser at startup.
     if let Err(error) = EnvFilter::try_new(&shape.filter) {
         validator.refuse(
             "log.filter",

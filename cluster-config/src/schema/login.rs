@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use crate::macros::table;
 
-/// How people log in.
+/// Login and session settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginSection {
-    /// The port's identity provider; people log in by links alone without one.
+    /// The port's identity provider. If `None`, users log in only through login links.
     pub provider: Option<ProviderSection>,
-    /// A session ends after so long.
+    /// Maximum session lifetime.
     pub longest: Duration,
-    /// And earlier if it is not used for so long.
+    /// Idle timeout of a session.
     pub idle: Duration,
-    /// Reverse proxies whose forwarded headers count.
+    /// Reverse proxies whose `X-Forwarded-*` headers are trusted.
     pub trusted_proxies: Vec<IpAddr>,
 }
 
@@ -25,26 +25,26 @@ impl Default for LoginSection {
     }
 }
 
-/// An identity provider that speaks OpenID Connect.
+/// An OpenID Connect identity provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProviderSection {
-    /// Its URL, under which it describes itself.
+    /// The issuer URL, used for metadata discovery.
     pub issuer: String,
-    /// What the cluster is called there.
+    /// The cluster's client id at the provider.
     pub client: String,
-    /// File with the secret of that client.
+    /// File containing the client secret.
     pub secret: Option<PathBuf>,
     /// The claim with the user name.
     pub claim: String,
     /// The claim that identifies an account; `sub` if absent.
     pub subject_claim: Option<String>,
-    /// Whom to believe that it is the provider; by default whom this machine believes.
+    /// PEM file with the CA certificates that verify the provider. Defaults to the system trust store.
     pub authorities: Option<PathBuf>,
-    /// Where logins of other devices begin, if it does not say so itself.
+    /// The device authorization endpoint, if the provider does not advertise it.
     pub device_endpoint: Option<String>,
-    /// A public client for logins of other devices.
+    /// Id of a public client for the device authorization flow (command-line logins).
     pub device_client: Option<String>,
-    /// HTTP proxy through which it is reached.
+    /// HTTP proxy for connections to the provider.
     pub proxy: Option<String>,
 }
 
@@ -104,18 +104,18 @@ table! {
         }
         hours: u64 {
             Integer(1, 168), Value("12"),
-            "Maximum session lifetime, hours. The default is longer than a shift.",
+            "Maximum session lifetime in hours. The default is longer than a shift.",
         }
         idle_minutes: u64 {
             Integer(1, 1440), Value("30"),
-            "Idle timeout of a session, minutes; it may expire up to a third earlier. Automatic page refreshes do not \
+            "Idle timeout of a session in minutes; it may expire up to a third earlier. Automatic page refreshes do not \
              count as activity.",
         }
     }
 }
 
 impl LoginShape {
-    /// Validates and converts. An error has the invalid key and the reason.
+    /// Validates and converts the section. On failure, returns the invalid key and the reason.
     pub(crate) fn check(self) -> Result<LoginSection, (&'static str, &'static str)> {
         let proxies: Result<Vec<IpAddr>, _> = self.trusted_proxies.iter().map(|text| text.parse()).collect();
         let section = LoginSection {

@@ -10,25 +10,25 @@ use crate::macros::section;
 section! {
     pub(super) static MODEL_SERVERS = "[[model_servers]]",
         "A server of external algorithms that speaks the Open Inference Protocol v2 over gRPC. A policy names a model \
-         and its version; only this file says where it runs. Needed on every node that can run a lane.";
+         and its version; only this file maps it to a server. Needed on every node that can run a lane.";
 
     struct ModelServerShape;
 
-    /// One model server.
+    /// Connection settings for one model server.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct ModelServerSection {
-        /// `http://HOST:PORT` or `https://HOST:PORT` of its gRPC port.
+        /// The gRPC endpoint, as `http://HOST:PORT` or `https://HOST:PORT`.
         pub url: String {
             Text, Required,
-            "Its gRPC port, such as `http://127.0.0.1:8081` or `https://models.port.example:443`.",
+            "The gRPC endpoint, such as `http://127.0.0.1:8081` or `https://models.port.example:443`.",
         }
-        /// The models that it serves; empty for all that no other server lists.
+        /// The models on this server. If empty, this is the default server for all unlisted models.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub models: Vec<String> {
             Texts, Absent("every model that no other server lists"),
             "Names of the models that it serves.",
         }
-        /// PEM file with the CA certificates that verify it.
+        /// PEM file with the CA certificates that verify the server.
         pub authorities: Option<PathBuf> {
             Text, Absent("the system trust store"),
             "PEM file with the CA certificates that verify the server.",
@@ -44,7 +44,7 @@ section! {
             Integer(10, 120_000), Value("10000"),
             "Deadline of one inference, including the wait for a free slot. A lane waits at most this long.",
         }
-        /// Requests in flight from this node.
+        /// Maximum number of requests in flight from this node.
         pub concurrency: usize {
             Integer(1, 256), Value("4"),
             "Requests in flight from this node. Up to 16 times as many wait; further ones fail at once.",
@@ -52,7 +52,7 @@ section! {
     }
 }
 
-/// Validates and converts. An error has the invalid key and the reason.
+/// Validates and converts the tables. On failure, returns the invalid key and the reason.
 pub(crate) fn check(shapes: &[ModelServerShape]) -> Result<Vec<ModelServerSection>, (String, String)> {
     let (mut listed, mut has_default) = (BTreeSet::new(), false);
     for (index, shape) in shapes.iter().enumerate() {

@@ -16,10 +16,11 @@ section! {
 
     struct NodeShape;
 
-    /// This node.
+    /// Settings specific to this node.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct NodeSection {
-        /// Its number, one of the peers; [`NodeId::NONE`] until the cluster that it joins has granted one.
+        /// The node's id, matching one of the peers. A joining node has [`NodeId::NONE`] until the cluster assigns an
+        /// id.
         pub id: NodeId {
             Integer(1, i64::MAX), Absent("assigned by the cluster that the node joins"),
             "Id of this node, one of `cluster.peers`. Required for an initial member, unless it has `advertise` and a \
@@ -27,21 +28,21 @@ section! {
              it sets a free one here.",
             custom Option<u64> = |node| (node.id != NodeId::NONE).then_some(clamp_integer(node.id.0)),
         }
-        /// Where it keeps its files.
+        /// The data directory.
         pub data_dir: PathBuf {
             Text, Required,
             "Data directory for the Raft log, snapshots, decision log and indexes; created if missing. A relative path \
              is resolved from the working directory. There is no default, because a node that starts with an empty \
              directory has lost its Raft votes.",
         }
-        /// Where it listens: a loopback address.
+        /// The gRPC listen address. Must be a loopback address unless TLS is configured.
         pub listen: SocketAddr {
             Text, Value("\"127.0.0.1:7401\""),
             "gRPC listen address: an IP address or `localhost`, and a port. Without `[tls]`, only loopback addresses \
              are allowed. Also the advertised address, unless `advertise` or `cluster.peers` gives another one.",
             custom String = |node| node.listen.to_string(),
         }
-        /// Where other nodes reach it, if that is set explicitly.
+        /// The address advertised to other nodes, if set explicitly.
         pub advertise: Option<PeerAddress> {
             Text, Absent("this node's address in `cluster.peers`, or else `listen`"),
             "The `host:port` at which other nodes reach this one. With this key and `[tls]`, `id` may be omitted, so that \
@@ -49,13 +50,13 @@ section! {
              `cluster.peers` joins through them.",
             custom Option<String> = |node| node.advertise.as_ref().map(ToString::to_string),
         }
-        /// What it carries relative to the others; 0 for nothing.
+        /// The node's share of the work relative to other nodes. With 0, the node runs no actors.
         pub capacity: u32 {
             Integer(0, 10_000), Value("100"),
             "Relative share of the work: a node with 200 runs twice as many actors as one with 100. A node with 0 runs \
              none and only votes.",
         }
-        /// What fails together with it.
+        /// The node's failure domain.
         pub zone: Option<String> {
             Text, Absent("a zone of its own"),
             "The node's failure domain, such as a site, room or availability zone: 1 to 64 letters, digits, `-`, `_` \

@@ -9,23 +9,23 @@ use crate::macros::table;
 table! {
     pub(super) static PARTNERS = "[[partners]]",
         "Another agency's cluster that shares a watch list with this port. `portcullis sharing add-partner` pins its \
-         key and starts the checks; only this file says where it is. Needed on every node. The files are read for each \
+         key and starts the checks; only this file holds its address. Needed on every node. The files are read for each \
          new connection.";
 
-    /// How to reach one partner.
+    /// Connection settings for one partner.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct PartnerSection {
-        /// Its name in `sharing add-partner`.
+        /// The partner's name, as passed to `sharing add-partner`.
         pub name: String {
             Text, Required,
-            "Its name in `sharing add-partner`.",
+            "The partner's name, as passed to `sharing add-partner`.",
         }
-        /// `HOST:PORT` of its nodes.
+        /// `HOST:PORT` of the partner's nodes.
         pub addresses: Vec<String> {
             Texts, Required,
             "`HOST:PORT` of its nodes, tried in turn.",
         }
-        /// The client certificate for its cluster; none for plain text on loopback.
+        /// The client certificate for the partner's cluster. `None` means plaintext, on loopback only.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub certificate: Option<PathBuf> {
             Text, Absent("plain text, on loopback only"),
@@ -38,33 +38,33 @@ table! {
             Text, Absent("in `certificate`"),
             "PEM file with the private key.",
         }
-        /// The CA certificates that verify its nodes, if they are in another file.
+        /// The CA certificates that verify the partner's nodes, if they are in another file.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub authorities: Option<PathBuf> {
             Text, Absent("in `certificate`"),
             "PEM file with the CA certificates that verify its nodes. They are trusted for this partner alone.",
         }
-        /// The revocation lists of that CA.
+        /// The revocation lists of the partner's CA.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub revoked: Option<PathBuf> {
             Text, Absent("no revocation lists"),
             "Revocation lists of that CA.",
         }
-        /// The names in its nodes' certificates, if they are not SPIFFE IDs of Portcullis.
+        /// The names in the partner's node certificates, if they are not Portcullis SPIFFE IDs.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub node_names: Vec<String> {
             Texts, Absent("SPIFFE IDs of nodes"),
             "Names in its nodes' certificates, such as `dns:node-*.customs.example`, where `*` is the node's number.",
         }
-        /// The longest time that a new container's selection waits for it, in milliseconds.
+        /// Timeout for the partner's response during the selection of a new container, in milliseconds.
         pub wait_ms: u64 {
             Integer(0, 10_000), Value("2000"),
-            "How long the selection of a new container waits for this partner before it goes on as not checked.",
+            "How long the selection of a new container waits for this partner before continuing as not checked.",
         }
     }
 }
 
-/// An error has the invalid key and the reason.
+/// Validates the partners. On failure, returns the invalid key and the reason.
 pub(crate) fn check(partners: &[PartnerSection]) -> Result<(), (String, String)> {
     let mut names = BTreeSet::new();
     for (index, partner) in partners.iter().enumerate() {

@@ -12,26 +12,26 @@ section! {
 
     struct RaftShape;
 
-    /// Timers and sizes of Raft, real time.
+    /// Raft timeouts (in real time) and snapshot frequency.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct RaftSection {
-        /// How often a leader shows itself.
+        /// The leader's heartbeat interval.
         pub heartbeat: Duration as heartbeat_ms in Millis {
             Integer(10, 10_000), Value("30"),
-            "The leader's heartbeat interval, milliseconds. 30 suits dedicated machines on one local network; use 100 \
+            "The leader's heartbeat interval in milliseconds. 30 suits dedicated machines on one local network; use 100 \
              on machines shared with other workloads.",
         }
-        /// Earliest election after a leader fell silent.
+        /// Minimum election timeout.
         pub election_min: Duration as election_min_ms in Millis {
             Integer(20, 60_000), Value("100"),
-            "Minimum election timeout, milliseconds, counted from the expiry of an unresponsive leader's lease. More \
+            "Minimum election timeout in milliseconds, counted from the expiry of an unresponsive leader's lease. More \
              than twice `heartbeat_ms`, so that one lost heartbeat does not trigger an election. Use 400 on shared \
              machines.",
         }
-        /// Latest election after a leader fell silent.
+        /// Maximum election timeout, and the duration of the leader lease.
         pub election_max: Duration as election_max_ms in Millis {
             Integer(20, 60_000), Value("150"),
-            "Maximum election timeout, milliseconds; each node picks a random value in the range. Also the leader \
+            "Maximum election timeout in milliseconds; each node picks a random value in the range. Also the leader \
              lease: no new leader is elected for this long after the last heartbeat. Above `election_min_ms`. A wider \
              range makes split votes rarer, and shorter timeouts speed up failover: about 0.3 s with 100 and 150, \
              about 1.1 s with 400 and 600 (shared machines).",

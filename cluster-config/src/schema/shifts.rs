@@ -9,30 +9,30 @@ table! {
     pub(super) static SHIFTS = "[shifts]",
         "How `portcullis report forecast` plans lanes and officers. Set the same on every node.";
 
-    /// How lanes and officers are planned.
+    /// Parameters for planning lane and officer capacity.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub struct ShiftsSection {
-        /// The length of a shift. It divides a day.
+        /// The length of a shift. Must divide 24.
         pub hours: u32 {
             Integer(1, 24), Value("8"),
             "Length of a shift. It must divide 24.",
         }
-        /// The hour of the port's day at which one shift starts.
+        /// The local hour at which one of the shifts starts.
         pub start_hour: u32 {
             Integer(0, 23), Value("6"),
             "Hour at which one shift starts, in `clock.time_zone`.",
         }
-        /// An officer's time for a container that is under review or held.
+        /// Officer time spent per container that is under review or held.
         pub review_minutes: u32 {
             Integer(0, 1440), Value("10"),
-            "An officer's time for a container that is under review or held.",
+            "Officer time spent per container that is under review or held.",
         }
-        /// An officer's time for an examination whose record has no duration.
+        /// Officer time assumed for an examination with no recorded duration.
         pub examination_minutes: u32 {
             Integer(0, 10_000), Value("120"),
-            "An officer's time for an examination whose record has no duration.",
+            "Officer time assumed for an examination with no recorded duration.",
         }
-        /// The share of a shift that a lane or an officer is planned to be busy.
+        /// Target utilisation of a lane or an officer during a shift.
         pub utilisation_percent: u32 {
             Integer(1, 100), Value("80"),
             "Share of a shift that a lane or an officer is planned to be busy.",
@@ -47,7 +47,7 @@ impl Default for ShiftsSection {
 }
 
 impl ShiftsSection {
-    /// The start of one shift in milliseconds after midnight UTC, by the offset that an IANA time zone has at `now_ms`.
+    /// Returns `start_hour` in milliseconds after midnight UTC, using the IANA time zone's offset at `now_ms`.
     pub fn start_ms(&self, time_zone: &str, now_ms: u64) -> u64 {
         let now = i64::try_from(now_ms).ok();
         let now = now.and_then(|now| jiff::Timestamp::from_millisecond(now).ok());

@@ -11,10 +11,10 @@ section! {
 
     struct TelemetryShape;
 
-    /// Where figures and traces go.
+    /// Export settings for metrics and traces.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct TelemetrySection {
-        /// Address of a collector that speaks OTLP.
+        /// Address of the OTLP collector.
         pub collector: String {
             Text, Absent("no export"),
             "Address of the collector, such as `http://127.0.0.1:4317` or `https://collector.port.example:4317`.",
@@ -25,12 +25,12 @@ section! {
             Text, Absent("`OTEL_EXPORTER_OTLP_PROTOCOL`, or by port"),
             "`grpc` or `http/protobuf`. The default is `http/protobuf` on port 4318, and otherwise `grpc`.",
         }
-        /// Whom to believe that it is the collector; by default whom this machine believes.
+        /// PEM file with the CA certificates that verify the collector. Defaults to the system trust store.
         pub authorities: Option<PathBuf> {
             Text, Absent("the system trust store"),
             "PEM file with the CA certificates that verify the collector.",
         }
-        /// Of released containers so many in a hundred have a trace.
+        /// Trace sampling rate for released containers, in percent.
         pub releases_percent: u8 {
             Integer(0, 100), Value("1"),
             "Trace sampling rate for released containers, in percent; all other containers are always traced. The same \
@@ -44,7 +44,7 @@ impl TelemetryShape {
         self.collector.is_none()
     }
 
-    /// Validates and converts. An error has the invalid key and the reason.
+    /// Validates and converts the section. On failure, returns the invalid key and the reason.
     pub(crate) fn check(&self) -> Result<Option<TelemetrySection>, (&'static str, &'static str)> {
         let Some(collector) = &self.collector else {
             return match self.authorities {

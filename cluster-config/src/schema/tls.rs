@@ -15,45 +15,45 @@ section! {
 
     struct TlsShape;
 
-    /// The node's certificate, and whom it believes.
+    /// The node's certificate and trusted CAs.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct TlsSection {
-        /// Where its certificate is.
+        /// PEM file with the node's certificate.
         pub certificate: PathBuf {
             Text, Absent("no encryption or authentication; loopback only"),
             "PEM file with the node's certificate. A file from `portcullis pki issue` also contains the key and the CA \
              certificates.",
             custom Option<String> = |tls| Some(tls.certificate.to_string_lossy().into_owned()),
         }
-        /// Where its key is, if elsewhere.
+        /// PEM file with the private key, if separate from `certificate`.
         pub key: Option<PathBuf> {
             Text, Absent("in the same file"),
             "PEM file with the private key, which must be readable only by the node.",
         }
-        /// Where the authorities are, if elsewhere.
+        /// PEM file with the trusted CA certificates, if separate from `certificate`.
         pub authorities: Option<PathBuf> {
             Text, Absent("the CA certificates that follow the node's certificate in its file"),
             "PEM file with the trusted CA certificates. To rotate a CA, list both the old and the new one for a while.",
         }
-        /// Where the lists of revoked certificates are.
+        /// File with certificate revocation lists.
         pub revoked: Option<PathBuf> {
             Text, Absent("none"),
             "Certificate revocation lists (CRLs): one in DER, or several in PEM, up to 64 MiB. Reloaded within \
              seconds.",
         }
-        /// The file of a second certificate, for browsers.
+        /// PEM file with a second certificate, served to browsers.
         pub web_certificate: Option<PathBuf> {
             Text, Absent("browsers get the node's certificate"),
             "PEM file with a private key and a certificate chain from a CA that browsers already trust. Clients that \
              connect to one of its hosts get this certificate, except for nodes and `portcullis` commands.",
         }
-        /// Processes on this machine need no certificate.
+        /// Whether local processes may connect without a certificate.
         pub plain_on_loopback: bool {
             Bool, Value("false"),
             "Allows local processes to connect without a certificate, under any name that they claim. Use it only \
              while migrating a cluster to mTLS: every user of the machine then has full access.",
         }
-        /// Names of another authority, and of the cluster.
+        /// Name mappings for certificates from another CA, as (name in the certificate, name in the cluster).
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub names: Vec<(String, String)> {
             Tables(&TLS_NAMES), Absent("the naming of `portcullis pki` and SPIFFE, such as spiffe://north/node/3"),

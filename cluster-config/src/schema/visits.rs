@@ -28,7 +28,7 @@ table! {
 }
 
 impl VisitsSection {
-    /// The deadlines in the domain's units.
+    /// Returns the deadlines in milliseconds.
     pub fn deadlines(self) -> Deadlines {
         Deadlines {
             manifest_ms: u64::from(self.manifest_hours) * HOUR_MS,
@@ -36,7 +36,7 @@ impl VisitsSection {
         }
     }
 
-    /// The defaults are not written, so that earlier releases can read the file.
+    /// A default table is omitted when serializing, so that earlier releases can read the file.
     pub(crate) fn is_default(&self) -> bool {
         (self.manifest_hours, self.storage_days) == (24, 90)
     }

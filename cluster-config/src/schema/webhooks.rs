@@ -36,7 +36,7 @@ section! {
             Integer(100, 120_000), Value("15000"),
             "Deadline of one attempt, including the connection.",
         }
-        /// For how long a delivery may fail before it raises an alarm.
+        /// How long a delivery may keep failing before an alarm is raised.
         pub alarm_after: Duration as alarm_after_ms in Millis {
             Integer(100, TIMER_MAX_MS), Value("60000"),
             "A delivery that has not succeeded for this long raises the alarm `webhook:NAME`.",
@@ -45,10 +45,11 @@ section! {
 }
 
 impl WebhooksSection {
-    /// The normalised form of a URL that the allow list covers. Connect to that, never to the text.
+    /// Checks `text` against the allow list and returns the normalised URL. Callers must connect to the returned URL,
+    /// never to `text`.
     ///
     /// # Errors
-    /// Why webhooks may not deliver there, and what to do.
+    /// Fails if the URL is invalid or not on the allow list. The message explains how to fix it.
     pub fn destination(&self, text: &str) -> Result<Url, String> {
         let url = parse(text)?;
         let covers = |allowed: &Url| {
@@ -64,7 +65,7 @@ impl WebhooksSection {
     }
 }
 
-/// Errors do not quote the text, which may contain a password.
+/// Parses and validates a webhook URL. Errors do not quote `text`, which may contain a password.
 fn parse(text: &str) -> Result<Url, String> {
     let url = Url::parse(text).map_err(|error| format!("expected a URL such as https://HOST/PATH: {error}"))?;
     let loopback = match url.host() {
@@ -81,7 +82,7 @@ fn parse(text: &str) -> Result<Url, String> {
     } else if url.as_str().contains('*') {
         "wildcards are not supported; list each host, and a path allows the paths below it"
     } else if ["%2f", "%5c", "%25", ";"].iter().any(|part| path.contains(part)) {
-        // Servers differ in whether these separate segments, so `..` next to one could leave the allowed path.
+        // Some servers treat these as segment separators, so an adjacent `..` could escape the allowed path.
         "the path may not contain %2F, %5C, %25 or `;`"
     } else {
         return Ok(url);
@@ -90,12 +91,13 @@ fn parse(text: &str) -> Result<Url, String> {
 }
 
 impl WebhooksShape {
-    /// Without an allow list the section has no effect. It is then not written, so that earlier releases can read the file.
+    /// Without an allow list the section has no effect. It is then omitted when serializing, so that earlier releases
+    /// can read the file.
     pub(crate) fn is_unused(&self) -> bool {
         self.allow.is_empty()
     }
 
-    /// Converts the section. Invalid entries of the allow list are reported to `refuse` and left out.
+    /// Converts the section. Invalid allow list entries are reported to `on_error` and skipped.
     pub(crate) fn check(self, mut refuse: impl FnMut(String)) -> WebhooksSection {
         let entry = |(index, text): (usize, &String)| {
             let parsed = parse(text).map_err(|why| refuse(format!("entry {}: {why}", index + 1)));

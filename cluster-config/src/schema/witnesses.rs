@@ -1,4 +1,4 @@
-//! `[[witnesses]]`: the outside witnesses that cosign checkpoints of the log.
+//! `[[witnesses]]`: external witnesses that cosign checkpoints of the decision log.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use portcullis_tlog::{KeyKind, VerifierKey};
 use crate::convert::Seconds;
 use crate::macros::section;
 
-/// Verifiers of signed notes need to accept only 16 signatures, and one is the log's.
+/// Signed-note verifiers are only required to accept 16 signatures, including the log's own.
 const WITNESSES_MAX: usize = 15;
 
 section! {
@@ -20,39 +20,39 @@ section! {
 
     struct WitnessShape;
 
-    /// One witness.
+    /// Settings for one witness.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct WitnessSection {
-        /// The prefix of its `add-checkpoint` endpoint.
+        /// The URL prefix of the `add-checkpoint` endpoint.
         pub url: String {
             Text, Required,
             "Its submission prefix, to which `/add-checkpoint` is appended. The `HTTPS_PROXY` variable applies.",
         }
-        /// Its cosignature key.
+        /// The witness's cosignature key.
         pub key: VerifierKey {
             Text, Required,
             "Its cosignature key, as `NAME+ID+BASE64`.",
             custom String = |witness| witness.key.to_string(),
         }
-        /// PEM file with the CA certificates that verify it.
+        /// PEM file with the CA certificates that verify the witness.
         pub authorities: Option<PathBuf> {
             Text, Absent("the system trust store"),
             "PEM file with the CA certificates that verify the witness.",
         }
-        /// How often the leader sends it a checkpoint.
+        /// How often the leader sends the witness a checkpoint.
         pub interval: Duration as interval_s in Seconds {
             Integer(1, 86_400), Value("60"),
-            "How often the leader sends it a checkpoint. Entries newer than that are not yet protected by it.",
+            "How often the leader sends a checkpoint. The witness only protects entries up to the last checkpoint.",
         }
     }
 
     derived {
-        /// The name of its key.
+        /// The name part of `key`.
         pub name: WitnessName,
     }
 }
 
-/// Validates and converts. An error has the invalid key and the reason.
+/// Validates and converts the tables. On failure, returns the invalid key and the reason.
 pub(crate) fn check(shapes: &[WitnessShape]) -> Result<Vec<WitnessSection>, (String, String)> {
     let mut names = BTreeSet::new();
     let section = |(index, shape): (usize, &WitnessShape)| {

@@ -1,14 +1,14 @@
-//! Loads configurations from texts.
+//! Test helpers that load a configuration from a string.
 
 use portcullis_config::{ConfigError, Loaded};
 
-/// The least that loads.
+/// The smallest valid config file.
 pub(crate) const LEAST: &str = "node.id = 1\nnode.data_dir = \"data\"\n";
 
-/// The id of some cluster.
+/// An arbitrary valid cluster id.
 pub(crate) const CLUSTER: &str = "00112233445566778899aabbccddeeff";
 
-/// Loads a file of this text, with variables and overrides.
+/// Loads `text` as a config file, with the given environment variables and `--set` overrides.
 pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Result<Loaded, ConfigError> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");
@@ -20,9 +20,9 @@ pub(crate) fn load(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Resu
     Loaded::load(Some(&path), env, &overrides)
 }
 
-/// Each problem as it is printed, with the file's name alone.
+/// Loads an invalid config and returns its error messages, with directories stripped from file paths.
 pub(crate) fn problems(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> Vec<String> {
-    let error = load(text, env, overrides).expect_err("it is refused");
+    let error = load(text, env, overrides).expect_err("the config should be invalid");
     error
         .problems()
         .iter()
@@ -30,7 +30,7 @@ pub(crate) fn problems(text: &str, env: &[(&str, &str)], overrides: &[&str]) -> 
         .collect()
 }
 
-/// Files are named as they were given; the folder of a test is different each time.
+/// Strips the temporary directory, which differs on every run, from the paths in `line`.
 fn without_folder(line: &str) -> String {
     const FILE: &str = "node.toml:";
     let words = line.split(' ').map(|word| match word.rfind(FILE) {
@@ -40,14 +40,14 @@ fn without_folder(line: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// The one problem of a file.
+/// Asserts that `text` has exactly one problem and returns its message.
 pub(crate) fn problem(text: &str) -> String {
     let mut found = problems(text, &[], &[]);
     assert_eq!(found.len(), 1, "{found:#?}");
     found.remove(0)
 }
 
-/// The one problem of a file that has all that is required before this text.
+/// Like `problem`, but prepends the minimal config to `text`.
 pub(crate) fn problem_after_least(text: &str) -> String {
     problem(&format!("{LEAST}{text}"))
 }

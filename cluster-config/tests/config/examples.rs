@@ -1,4 +1,4 @@
-//! The examples load, say what they claim, and survive being written and read again.
+//! Tests that the example configs load, match their descriptions and round-trip through TOML.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,7 +18,7 @@ fn load(name: &str, env: &[(&str, &str)]) -> NodeConfig {
     NodeConfig::load(Some(&example(name)), env, &[]).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Writes a configuration and reads it again.
+/// Writes `config` to a file and loads it back.
 fn again(config: &NodeConfig) -> NodeConfig {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("node.toml");

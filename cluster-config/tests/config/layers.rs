@@ -1,4 +1,4 @@
-//! Which layer wins, and that it is told.
+//! Tests the precedence of config layers (defaults, file, environment, flags) and the reported origin of each value.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Files and what becomes of them.
+//! Integration tests for loading and validating config files.
 #![allow(clippy::unwrap_used, reason = "a test that cannot write its file fails")]
 
 mod common;

@@ -1,4 +1,4 @@
-//! `docs/reference/configuration.md` says what the code does.
+//! Checks that `docs/reference/configuration.md` matches the config schema.
 
 use portcullis_test_support::ReferencePage;
 

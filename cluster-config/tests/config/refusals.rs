@@ -1,4 +1,4 @@
-//! What is refused, and in which words.
+//! Tests that invalid configurations are rejected with the expected error messages.
 
 use portcullis_config::{ConfigError, NodeConfig};
 
@@ -363,7 +363,7 @@ fn without_certificates_listeners_refuse_any_address_but_loopback() {
     assert_eq!(
         named.config.cluster.peers[0].address.to_string(),
         "localhost:7401",
-        "others look it up"
+        "peers should resolve the host name themselves"
     );
     assert!(problem_after_least("node.listen = \"127.0.0.1\"").contains("expected an IP address and a port"));
     assert!(problem_after_least("node.listen = \"127.0.0.1:0\"").contains("port 0 is not allowed"));
