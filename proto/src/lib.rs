@@ -1,41 +1,43 @@
-//! The contract of Portcullis: the `.proto` files and the types generated from them, nothing else.
+//! The Portcullis gRPC API: the `.proto` files and the Rust types generated from them.
 //!
-//! `v1` is what terminal systems, devices, auditors and operators call; `internal::v1` is spoken between the nodes of
-//! one cluster. Meaning is documented in the `.proto` files, which are what a client of another language reads.
+//! `v1` is the public API for terminal systems, devices, auditors and operators. `internal::v1` is the protocol between
+//! the nodes of a cluster. Start with the `.proto` files in `proto/portcullis/v1`, which are the API reference for
+//! clients in every language.
 #![allow(missing_docs, unreachable_pub, clippy::all)]
 
-/// The public contract, package `portcullis.v1`.
+/// The public API, package `portcullis.v1`.
 pub mod v1 {
     tonic::include_proto!("portcullis.v1");
 }
 
-/// Between the nodes of one cluster, package `portcullis.internal.v1`.
+/// The node-to-node protocol, package `portcullis.internal.v1`.
 pub mod internal {
-    /// First version.
+    /// Version 1 of the internal protocol.
     pub mod v1 {
         tonic::include_proto!("portcullis.internal.v1");
     }
 }
 
-/// A request of the public contract that gets one answer.
+/// The request message of a unary method in the public API.
 pub trait Call: prost::Message {
-    /// What comes back.
+    /// The response message.
     type Answer: prost::Message + Default;
-    /// The method, as it stands in the path of a gRPC call.
+    /// The gRPC method path, such as `/portcullis.v1.LogService/GetHead`.
     const METHOD: &'static str;
 
-    /// The id that makes a write safe to repeat; none if the request changes nothing.
+    /// Returns the idempotency key of a write, or `None` if the request has no `context`, as with reads.
     fn request_id(&self) -> Option<&str>;
 }
 
 include!(concat!(env!("OUT_DIR"), "/calls.rs"));
 
-/// Every kind of event, by the name that the contract gives it.
+/// The API names of all event kinds.
 pub const EVENT_KINDS: &[&str] = include!(concat!(env!("OUT_DIR"), "/event_kinds.rs"));
 
-/// The descriptors of everything above, for gRPC reflection.
+/// The encoded descriptors of both packages, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/portcullis.bin"));
 
-/// The descriptors of the messages of [`v1`], without comments: a quarter of [`FILE_DESCRIPTOR_SET`], for short-lived processes.
+/// The message descriptors of [`v1`], without comments. A quarter of the size of [`FILE_DESCRIPTOR_SET`], for
+/// short-lived processes.
 #[doc(hidden)]
 pub const MESSAGE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/messages.bin"));
