@@ -1,4 +1,4 @@
-//! From when to when a certificate chain is valid.
+//! Computes the validity period of a certificate chain.
 
 use std::time::{Duration, SystemTime};
 
@@ -6,24 +6,24 @@ use rustls::pki_types::CertificateDer;
 use x509_cert::Certificate;
 use x509_cert::der::Decode as _;
 
-/// The longest warning before a certificate expires.
+/// Expiry warnings start at most this long before a certificate expires.
 const WARN_BEFORE: Duration = Duration::from_secs(14 * 24 * 3600);
-/// No chain is followed further.
 const DEPTH_MAX: usize = 8;
 
-/// The validity period of the certificate of a chain that expires first.
+/// The validity period of the earliest-expiring certificate in a chain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Validity {
-    /// Its `notBefore`.
+    /// The certificate's `notBefore` time.
     pub starts: SystemTime,
-    /// Its `notAfter`.
+    /// The certificate's `notAfter` time.
     pub ends: SystemTime,
-    /// Its subject, if it is a CA's and not the first of the chain.
+    /// The subject of the CA certificate that expires first, or `None` if the leaf certificate does.
     pub authority: Option<String>,
 }
 
 impl Validity {
-    /// Follows a certificate's issuers through `others`. Of several with one name, the one that lasts longest counts.
+    /// Follows the issuers of `leaf` through `others`. If several issuers share a subject, uses the one that expires
+    /// last.
     pub(crate) fn of<'a>(
         first: &CertificateDer<'_>,
         others: impl Iterator<Item = &'a CertificateDer<'a>>,
@@ -56,20 +56,20 @@ impl Validity {
         Ok(shortest)
     }
 
-    /// Whether it is over.
+    /// Returns whether the certificate has expired.
     pub fn is_expired(&self) -> bool {
         SystemTime::now() > self.ends
     }
 
-    /// The time that is left, if that is under two weeks and under a quarter of the period. Short-lived certificates are renewed
-    /// before their last quarter.
+    /// Returns the remaining time if it is within both two weeks and a quarter of the validity period. The second limit
+    /// avoids warnings for short-lived certificates, which are renewed before their last quarter.
     pub fn ends_soon(&self) -> Option<Duration> {
         let left = self.ends.duration_since(SystemTime::now()).unwrap_or_default();
         let period = self.ends.duration_since(self.starts).unwrap_or_default();
         (left <= WARN_BEFORE.min(period / 4)).then_some(left)
     }
 
-    /// Fails if it is over.
+    /// Fails if the certificate has expired.
     pub(crate) fn check(&self) -> Result<(), String> {
         let when = time::OffsetDateTime::from(self.ends).date();
         match &self.authority {

@@ -1,4 +1,4 @@
-//! The checks of a certificate chain. A node's own chain gets the same ones that its peers will apply.
+//! Certificate chain verification. A node checks its own chain the same way that its peers will.
 
 use std::sync::Arc;
 
@@ -11,8 +11,8 @@ use webpki::{EndEntityCert, KeyUsage};
 
 use crate::revoked::Revocations;
 
-/// Accepts every chain that leads to a trusted CA, is in its time and is not revoked. It looks at no host name: the name in the
-/// certificate is checked after the handshake, before anything is sent.
+/// Accepts any chain that leads to a trusted CA, is currently valid and is not revoked. Host names are ignored: the
+/// identity in the certificate is checked after the handshake, before any data is sent.
 #[derive(Debug)]
 pub(crate) struct Verifier {
     roots: RootCertStore,
@@ -64,7 +64,8 @@ impl Verifier {
         }
     }
 
-    /// Checks a node's own chain in both of its roles, and says what to do if a peer would refuse it.
+    /// Verifies a node's own chain for both server and client authentication. If a peer would reject the chain, the
+    /// error explains how to fix it.
     pub(crate) fn own(&self, first: &CertificateDer<'_>, more: &[CertificateDer<'_>]) -> Result<(), String> {
         for (usage, word) in [
             (KeyUsage::server_auth(), "serverAuth"),
@@ -91,7 +92,7 @@ impl Verifier {
     }
 }
 
-/// The methods that both of rustls's verifier traits have.
+/// Implements the signature methods shared by rustls's client and server verifier traits.
 macro_rules! signatures {
     () => {
         fn verify_tls12_signature(

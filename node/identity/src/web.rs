@@ -1,4 +1,4 @@
-//! Encrypted connections to servers that have nothing to do with the cluster: the port's identity provider.
+//! TLS connections to servers outside the cluster, such as the port's identity provider.
 
 use std::io;
 use std::path::Path;
@@ -12,7 +12,7 @@ use tokio_rustls::TlsConnector;
 use crate::files::{FileError, certificates};
 use crate::tls::ClientStream;
 
-/// Whom this process believes outside of the cluster. Clones are the same.
+/// A TLS client for servers outside the cluster. Clones share the configuration and its trusted CAs.
 #[derive(Clone)]
 pub struct Web(Arc<ClientConfig>);
 
@@ -23,10 +23,10 @@ impl std::fmt::Debug for Web {
 }
 
 impl Web {
-    /// Believes the authorities in a PEM file; by default those that the machine believes.
+    /// Creates a client that trusts the CAs in the PEM file `authorities`, or the system trust store if it is `None`.
     ///
     /// # Errors
-    /// When there are none.
+    /// Fails if no CA certificate can be loaded.
     pub fn believing(authorities: Option<&Path>) -> Result<Self, FileError> {
         let error = |why: &str| FileError {
             path: authorities.unwrap_or(Path::new("the system trust store")).to_owned(),
@@ -37,12 +37,12 @@ impl Web {
             None => rustls_native_certs::load_native_certs().certs,
         };
         let mut roots = RootCertStore::empty();
-        // Machines have some that no library reads.
+        // System trust stores can contain unparsable certificates, so skip those.
         roots.add_parsable_certificates(believed);
         if roots.is_empty() {
             return Err(error("no CA certificate was found, so no server would be trusted"));
         }
-        // With every curve: under TLS 1.2 a server with a P-384 certificate needs that group offered.
+        // Enable every curve: with TLS 1.2, a server with a P-384 certificate needs the client to offer that group.
         let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(|failed| error(&failed.to_string()))?
@@ -51,12 +51,12 @@ impl Web {
         Ok(Self(Arc::new(config)))
     }
 
-    /// The same trust for an HTTP client.
+    /// Returns a copy of the TLS configuration, for use by an HTTP client.
     pub fn config(&self) -> ClientConfig {
         ClientConfig::clone(&self.0)
     }
 
-    /// Says that it speaks HTTP/2, which some servers of gRPC want to hear.
+    /// Advertises HTTP/2 through ALPN, which some gRPC servers require.
     #[must_use]
     pub fn speaking_http2(self) -> Self {
         let mut config = ClientConfig::clone(&self.0);
@@ -64,10 +64,10 @@ impl Web {
         Self(Arc::new(config))
     }
 
-    /// Connects to the server of this name.
+    /// Opens a TLS connection to `host`.
     ///
     /// # Errors
-    /// When nobody listens there, or it is somebody else.
+    /// Fails if the server is unreachable or has no trusted certificate for `host`.
     pub async fn dial(&self, host: &str, port: u16) -> io::Result<ClientStream<TcpStream>> {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let stream = TcpStream::connect((host, port)).await?;

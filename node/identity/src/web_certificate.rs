@@ -1,4 +1,5 @@
-//! A node's second server certificate, from a CA that browsers already trust. It authenticates no name of the cluster.
+//! A node's second server certificate, from a CA that browsers already trust. It does not authenticate a cluster
+//! identity.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -34,10 +35,11 @@ impl std::fmt::Debug for WebCertificate {
 }
 
 impl WebCertificate {
-    /// Reads the chain and the key, which may be in one file. An expired certificate is no error: it must not stop a node.
+    /// Reads the chain and the key, which may be in one file. An expired certificate is accepted, because it must not
+    /// stop a node.
     ///
     /// # Errors
-    /// When either is missing, or they do not match.
+    /// Fails if the certificate or the key is missing, or if they do not match.
     pub fn read(certificate: &Path, key_file: &Path) -> Result<Self, FileError> {
         let invalid = |why: String| FileError::at(certificate, why);
         let chain = certificates(certificate)?;
@@ -70,7 +72,7 @@ impl WebCertificate {
         })
     }
 
-    /// Whether it is valid for a host name or IP address.
+    /// Returns whether the certificate is valid for a host name or IP address.
     pub fn covers(&self, host: &str) -> bool {
         let leaf = EndEntityCert::try_from(&self.certified.cert[0]).ok();
         leaf.zip(ServerName::try_from(host).ok())
@@ -82,7 +84,7 @@ impl WebCertificate {
         &self.validity
     }
 
-    /// The key and the chain as one PEM file.
+    /// Encodes the key and the chain as one PEM file.
     pub fn to_pem(&self) -> String {
         let label = match self.key {
             PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
@@ -94,7 +96,7 @@ impl WebCertificate {
         pem
     }
 
-    /// Returns a configuration that presents this certificate to the clients that ask for one of its hosts.
+    /// Returns a copy of `config` that presents this certificate to clients that request one of its hosts.
     pub(crate) fn added_to(self: Arc<Self>, config: &ServerConfig) -> Arc<ServerConfig> {
         let node = Arc::clone(&config.cert_resolver);
         let mut config = config.clone();

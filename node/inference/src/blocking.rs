@@ -1,4 +1,4 @@
-//! A client for offline commands, which score files on threads of their own.
+//! A blocking client for offline commands, which score files on their own threads.
 
 use std::sync::mpsc;
 
@@ -11,15 +11,15 @@ use crate::client::{Client, Settings, SettingsError};
 #[derive(Debug)]
 pub struct Blocking {
     client: Client,
-    /// None only while it is dropped.
+    /// `None` only during `drop`.
     runtime: Option<Runtime>,
 }
 
 impl Blocking {
-    /// As [`Client::new`].
+    /// Starts a runtime and creates the client with [`Client::new`].
     ///
     /// # Errors
-    /// When the settings are unusable, or no thread can be started.
+    /// Fails if the settings are invalid or the runtime cannot be started.
     pub fn new(settings: Settings) -> Result<Self, SettingsError> {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
         let client = {
@@ -38,10 +38,10 @@ impl Blocking {
         }
     }
 
-    /// As [`Client::ready`].
+    /// Blocking version of [`Client::ready`].
     ///
     /// # Errors
-    /// When this version of the model cannot be used now.
+    /// Fails if this version of the model is currently unavailable.
     pub fn ready(&self, model: &Model) -> Result<(), Failure> {
         let (client, model) = (self.client.clone(), model.clone());
         self.wait(async move { client.ready(&model).await })

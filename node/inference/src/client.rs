@@ -25,31 +25,31 @@ use crate::{tensors, version};
 
 /// The largest response, in bytes. It leaves room for outputs that are not read, such as a heat map.
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
-/// Requests that may wait for each one that may run.
+/// Number of requests that may be queued per concurrency slot.
 const WAITING_PER_SLOT: usize = 16;
 
-/// How to reach a model server.
+/// Connection settings for a model server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// `http://HOST:PORT` or `https://HOST:PORT` of its gRPC port.
+    /// The gRPC endpoint, as `http://HOST:PORT` or `https://HOST:PORT`.
     pub url: String,
-    /// PEM file with the CA certificates that verify it; by default the system trust store.
+    /// PEM file with the CA certificates used to verify the server. Defaults to the system trust store.
     pub authorities: Option<PathBuf>,
     /// File with a bearer token. It is read for each request, so the token can be rotated.
     pub token_file: Option<PathBuf>,
     /// Deadline of one inference, including the wait for a free slot.
     pub timeout: Duration,
-    /// Requests in flight.
+    /// Maximum number of requests in flight.
     pub concurrency: usize,
 }
 
-/// Why settings cannot be used.
+/// An error creating a client from its settings.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// The URL is malformed.
     #[error("`{0}` is not the URL of a model server; expected http://HOST:PORT or https://HOST:PORT of its gRPC port")]
     Url(String),
-    /// A CA file would have no effect.
+    /// A CA file was given with an `http://` URL, where it would have no effect.
     #[error("a CA file needs an https:// URL, but the model server is `{0}`")]
     NotEncrypted(String),
     /// A token would cross the network in clear text.
@@ -73,7 +73,8 @@ pub struct Client {
 }
 
 impl Settings {
-    /// The system trust store, no token, 10 seconds, and 4 requests in flight.
+    /// Returns the default settings for `url`: the system trust store, no token, a 10-second timeout and 4 requests in
+    /// flight.
     pub fn new(url: impl Into<String>) -> Self {
         Self {
             url: url.into(),
@@ -104,7 +105,7 @@ impl Settings {
         let authority = authority.filter(|_| uri.path_and_query().is_none_or(|path| path == "/"));
         let authority = authority.ok_or_else(malformed)?;
         let host = authority.host().trim_matches(['[', ']']).to_owned();
-        // Pings replace a connection whose peer vanished without closing it.
+        // Keep-alive pings detect a peer that vanished without closing the connection, so that the client reconnects.
         let endpoint = Endpoint::from_shared(format!("http://{authority}"))
             .map_err(|_| malformed())?
             .connect_timeout(self.timeout)
@@ -140,7 +141,7 @@ impl Client {
     /// Checks the settings and their files. Needs a Tokio runtime, and does not connect yet.
     ///
     /// # Errors
-    /// When the URL, the CA file or the token file is unusable.
+    /// Fails if the URL, the CA file or the token file is unusable.
     pub fn new(settings: Settings) -> Result<Self, SettingsError> {
         let channel = settings.channel()?;
         settings.token()?;
@@ -153,10 +154,10 @@ impl Client {
         })
     }
 
-    /// Asks whether the server is ready, and has some version of each of these models.
+    /// Checks that the server is ready and has some version of each of `models`.
     ///
     /// # Errors
-    /// When it is not or has not, or does not answer within the timeout.
+    /// Fails if the server is not ready, lacks a model or does not respond within the timeout.
     pub async fn serves(&self, models: &[String]) -> Result<(), Failure> {
         self.within_timeout(async {
             for name in models {
@@ -174,10 +175,10 @@ impl Client {
         .await
     }
 
-    /// Asks whether this version of the model is loaded.
+    /// Checks that this version of the model is loaded.
     ///
     /// # Errors
-    /// When it is not, or the server does not answer within the timeout.
+    /// Fails if the version is not loaded or the server does not respond within the timeout.
     pub async fn ready(&self, model: &Model) -> Result<(), Failure> {
         self.within_timeout(async {
             // Servers report an unknown model more clearly here than in ModelReady.
@@ -190,16 +191,16 @@ impl Client {
         .await
     }
 
-    /// Has the model score an input. Returns within the timeout.
+    /// Scores `input` with `model`. Returns within the timeout.
     ///
     /// # Errors
-    /// Whenever there is no valid result from this version of the model.
+    /// Fails unless this version of the model returns a valid result.
     pub async fn infer(&self, model: &Model, input: &Input) -> Result<Output, Failure> {
         let overloaded = || Cause::Overloaded.because("too many requests are waiting for the model server");
         let _admitted = self.admitted.try_acquire().map_err(|_| overloaded())?;
         self.within_timeout(Box::pin(async {
             let _running = self.running.acquire().await.map_err(|_| overloaded())?;
-            // A retry is safe, and gets past a connection that a restarted server has closed.
+            // Inference is idempotent. One retry recovers from a connection closed by a server restart.
             match self.attempt(model, input).await {
                 Err(failure) if failure.cause == Cause::Unreachable => self.attempt(model, input).await,
                 result => result,
@@ -259,7 +260,7 @@ fn about(model: &Model) -> ModelRequest {
 }
 
 fn failure(status: &Status) -> Failure {
-    // Only a status that was made on this side has a source.
+    // Only a status created on the client side has a source error.
     if let Some(source) = status.source() {
         return Cause::Unreachable.because(format!(
             "{}; check that the server runs, and that the URL has its gRPC port and scheme",

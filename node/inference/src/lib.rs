@@ -1,6 +1,8 @@
-//! A client of model servers that speak the Open Inference Protocol v2 over gRPC, such as KServe, Triton and MLServer.
+//! A client for model servers that implement the Open Inference Protocol v2 over gRPC, such as KServe, Triton and
+//! MLServer.
 //!
-//! What is sent, and what a result means as evidence, is in [`portcullis_detectors::algorithm`].
+//! Start at `Client`, or at `Blocking` for synchronous callers. [`portcullis_detectors::algorithm`] defines the model
+//! inputs and converts results to evidence.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod blocking;

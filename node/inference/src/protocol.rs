@@ -1,6 +1,6 @@
-//! The fields of package `inference` that this client uses, with their numbers in the Open Inference Protocol v2.
+//! The subset of the Open Inference Protocol v2 (protobuf package `inference`) that this client uses.
 //!
-//! They are declared here and not in `proto/`, which is the API that nodes serve and list by reflection.
+//! The messages are declared here because `proto/` holds only the API that nodes serve and list through reflection.
 
 use bytes::Bytes;
 

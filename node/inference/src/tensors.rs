@@ -1,4 +1,5 @@
-//! Inputs to tensors, and tensors to a validated result. `docs/reference/protocols.md` has the contract.
+//! Encodes model inputs as tensors, and decodes and validates output tensors. `docs/reference/protocols.md` specifies
+//! the format.
 
 use bytes::Bytes;
 use portcullis_detectors::algorithm::{Cause, Failure, Image, Input, Model, Output, REGIONS_MAX, Region};
@@ -13,17 +14,17 @@ const REGION_VALUES: usize = 5;
 /// An input tensor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tensor {
-    /// Its name.
+    /// The name of the model input.
     pub name: &'static str,
     /// `UINT16`, `FP32` or `BYTES`.
     pub datatype: &'static str,
-    /// Its dimensions.
+    /// The size of each dimension.
     pub shape: Vec<usize>,
     /// Row-major and little-endian.
     pub data: Bytes,
 }
 
-/// Every tensor of an input, the main one first.
+/// Returns all tensors for `input`, the main tensor first.
 pub fn tensors(input: &Input) -> Vec<Tensor> {
     match input {
         Input::Image(image) => image_tensors(image),
@@ -39,7 +40,7 @@ fn image_tensors(image: &Image) -> Vec<Tensor> {
         shape: vec![1, energies, image.rows, image.columns],
         data: image.pixels.iter().flat_map(|pixel| pixel.to_le_bytes()).collect(),
     };
-    // Some servers refuse an empty tensor.
+    // Some servers reject an empty tensor.
     let unlocated = [[0; 4]];
     let boxes = if containers == 0 {
         &unlocated[..]
@@ -83,7 +84,7 @@ fn strings(name: &'static str, values: &[Vec<u8>]) -> Tensor {
     }
 }
 
-/// The request for a model that declares these inputs. One that declares none gets them all.
+/// Builds a request with the input tensors that the model declares, or with all tensors if it declares none.
 pub(crate) fn request(model: &Model, declared: &[TensorMetadata], input: &Input) -> Result<ModelInferRequest, Failure> {
     let mut sent = tensors(input);
     if !declared.is_empty() {
@@ -132,9 +133,9 @@ fn as_declared(wanted: &TensorMetadata, offered: &[Tensor], input: &Input) -> Re
     Ok(tensor)
 }
 
-/// The result in a response. Regions are clipped to the image, and only read for an image.
+/// Decodes and validates a response. Regions are read only for image inputs, and are clipped to the image.
 pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input) -> Result<Output, Failure> {
-    // `version::check_stated` decides about a response without a version.
+    // A response without a version is handled by `version::check_confirmed`.
     let (name, version) = (&response.model_name, &response.model_version);
     if *name != model.name || (!version.is_empty() && *version != model.version) {
         return Err(Cause::WrongModel.because(format!("the response is from model `{name}`, version `{version}`")));
@@ -158,7 +159,8 @@ pub(crate) fn output(model: &Model, response: &ModelInferResponse, input: &Input
     Ok(Output { score, regions })
 }
 
-/// The finite values of an output; none if the response lacks it.
+/// Decodes the output tensor `name` and checks that its values are finite. Returns `None` if the response has no such
+/// output.
 fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>, String> {
     let mut named = response.outputs.iter().enumerate().filter(|(_, one)| one.name == name);
     let Some((index, tensor)) = named.next() else {
@@ -198,7 +200,7 @@ fn values(response: &ModelInferResponse, name: &str) -> Result<Option<Vec<f64>>,
     }
 }
 
-/// None for a row without area, with which models pad an output of fixed size.
+/// Clips a region to the image. Returns `None` for a zero-area row, which models use to pad a fixed-size output.
 fn region(
     &[column, row, width, height, score]: &[f64; REGION_VALUES],
     image: &Image,

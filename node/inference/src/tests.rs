@@ -1,4 +1,4 @@
-//! The client against a scripted server on the loopback interface. `node/tests` runs it against `actors/network`.
+//! Tests the client against a mock server on the loopback interface. `node/tests` runs it against `actors/network`.
 
 use std::convert::Infallible;
 use std::os::unix::fs::PermissionsExt as _;
@@ -63,8 +63,11 @@ fn response(outputs: &[(&str, &[i64], &[f32])]) -> ModelInferResponse {
     }
 }
 
-/// Model `net` scores 0.5, `stalls` never answers, `huge` answers too much, and others are unknown. Models named
-/// `mute...` ignore the requested version and return none; their metadata lists those that follow a `+`. Records each token.
+/// Starts a mock server, and returns its address and a list of the tokens that it receives.
+///
+/// Model `net` scores 0.5, `stalls` never responds and `huge` sends an oversized response. Models named `mute...`
+/// ignore the requested version and report none; their metadata lists the versions that follow each `+` in the name.
+/// All other models are unknown.
 async fn server() -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (address, tokens) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(Vec::new())));

@@ -1,4 +1,4 @@
-//! Checks that a score comes from the model version whose calibration will weigh it.
+//! Checks that a score comes from the model version that was calibrated.
 //!
 //! The protocol lets a server ignore the requested version and report none, as KServe's Python server does.
 
@@ -6,7 +6,7 @@ use portcullis_detectors::algorithm::{Cause, Failure, Model};
 
 use crate::protocol::ModelInferResponse;
 
-/// Refuses a model whose metadata lists only other versions.
+/// Fails if the model's metadata lists only other versions.
 pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failure> {
     match listed.is_empty() || listed.contains(&model.version) {
         true => Ok(()),
@@ -14,7 +14,8 @@ pub(crate) fn check_listed(model: &Model, listed: &[String]) -> Result<(), Failu
     }
 }
 
-/// Requires the version in the response, as the only one in the metadata, or at the end of the model's name.
+/// Checks that the requested version is confirmed by the response, by being the only version in the metadata, or by a
+/// suffix of the model's name.
 pub(crate) fn check_stated(model: &Model, listed: &[String], response: &ModelInferResponse) -> Result<(), Failure> {
     let Model { name, version } = model;
     let stem = name.strip_suffix(version.as_str());

@@ -1,4 +1,4 @@
-//! How far a port has been exported: its row in the table `ports`, which is written after all other files.
+//! A port's export progress, stored as a row of the `ports` table. It is written after all other files.
 
 use portcullis_domain::id::Timestamp;
 
@@ -8,7 +8,7 @@ use crate::table::{Row, table};
 pub(crate) struct Cursor {
     pub(crate) name: Option<String>,
     pub(crate) cluster: String,
-    /// None while the port's files are being set aside.
+    /// Number of log entries exported. `None` while the port's files are being archived.
     pub(crate) entries: Option<u64>,
     pub(crate) last_at: Option<Timestamp>,
     pub(crate) last_sha256: Option<String>,

@@ -1,51 +1,51 @@
-//! Why an export stops. The lake stays readable in every case, and the next export continues.
+//! Export errors. After any of them the lake stays readable, and the next export resumes.
 
-/// A failure of the lake, or of what was read from the log.
+/// An error accessing the lake or processing log entries.
 #[derive(Debug, thiserror::Error)]
 pub enum LakeError {
-    /// The store did not do what it was asked.
+    /// An object store operation failed.
     #[error("cannot {action} {path}: {source}")]
     Store {
-        /// A verb.
+        /// The operation, as a verb for the error message.
         action: &'static str,
-        /// The file, within the lake.
+        /// The file's path within the lake.
         path: String,
         /// The store's error.
         source: Box<dyn std::error::Error + Send + Sync>,
     },
-    /// Two exports of one port overlap.
+    /// Another export of the same port is running concurrently.
     #[error("another export of this port is writing to the lake")]
     Busy,
-    /// A file is damaged, or has other columns than this version writes.
+    /// A file is corrupt, or its columns differ from those that this version writes.
     #[error("{path} is not a file of this version of the lake: {why}")]
     File {
-        /// The file, within the lake.
+        /// The file's path within the lake.
         path: String,
-        /// What is wrong with it.
+        /// The cause.
         why: String,
     },
-    /// The lake was exported from a log that this one does not continue.
+    /// The current log is not a continuation of the log that was previously exported.
     #[error("the lake has this port's rows from cluster {cluster}, whose log differs from this one")]
     Diverged {
-        /// The cluster that was exported.
+        /// The ID of the previously exported cluster.
         cluster: String,
     },
     /// An entry is missing or cannot be decoded.
     #[error("cannot read entry {entry} of the log: {why}")]
     Entry {
-        /// Its position.
+        /// The entry's position in the log.
         entry: u64,
         /// The cause.
         why: String,
     },
 }
 
-/// A failure of an export whose log fails with `E`.
+/// An export failure. `E` is the error type of the log source.
 #[derive(Debug)]
 pub enum ExportError<E> {
     /// The log could not be read.
     Log(E),
-    /// Anything else.
+    /// Any other failure.
     Lake(LakeError),
 }
 

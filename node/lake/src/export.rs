@@ -1,7 +1,8 @@
-//! Brings a lake up to date with a log.
+//! Incrementally exports the decision log to a lake.
 //!
-//! An inspection's number fixes the one file of each table that holds its rows. For every inspection that new entries mention,
-//! all rows are derived again and replace the old ones. Its earlier entries are listed in its row, so the lake is the only state.
+//! The inspection number determines which file of each table holds an inspection's rows. When new log entries refer to
+//! an inspection, all of its rows are derived again and replace the old ones. The `inspections` table lists each
+//! inspection's earlier entries, so the export needs no state outside the lake.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,45 +17,47 @@ use crate::rows::{self, INSPECTIONS, TABLES};
 use crate::store::{Lake, Stored};
 use crate::table::{Row, Table, Value};
 
-/// The inspection numbers of one file. They are command numbers, so this is a few thousand containers. Part of the format.
+/// Size of the range of inspection numbers in one file. Inspection numbers are command numbers, so a file covers a few
+/// thousand containers. This value is part of the lake format.
 const NUMBERS_PER_FILE: u64 = 32_768;
 /// Progress is saved after this many entries or bytes of the log, which bounds memory.
 const BATCH_ENTRIES: u64 = 131_072;
 const BATCH_BYTES: usize = 32 << 20;
 
-/// The entries about each inspection.
+/// Encoded leaves, keyed by inspection number and then by log entry.
 type Mentions = BTreeMap<u64, BTreeMap<u64, Bytes>>;
 
-/// Options of an export.
+/// Export options.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
-    /// The port's name in the table `ports`. Without one it keeps its name.
+    /// The port's name in the `ports` table. `None` keeps the current name.
     pub name: Option<String>,
-    /// Set the port's files aside and export the whole log again.
+    /// Archive the port's files and export the whole log again.
     pub rebuild: bool,
 }
 
-/// What an export has done.
+/// The progress or result of an export.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// The id under which the port's first cluster was bootstrapped. A restore keeps it.
+    /// The ID with which the port's first cluster was bootstrapped. It does not change on a restore.
     pub port: String,
-    /// Entries that the lake had before.
+    /// Number of entries already exported when this run started.
     pub from: u64,
-    /// Entries that it has now.
+    /// Number of entries exported so far, including earlier runs.
     pub entries: u64,
-    /// Entries of the log.
+    /// Number of entries in the log.
     pub head: u64,
-    /// Files of rows that were written.
+    /// Number of data files written.
     pub files: u64,
     /// The directory below `_superseded` to which earlier files were moved.
     pub superseded: Option<String>,
 }
 
-/// Exports the log up to its present head, and calls `progress` after each batch. It is safe to stop at any point.
+/// Exports the log up to its current head, and calls `progress` after each batch. The export can be safely interrupted
+/// at any point.
 ///
 /// # Errors
-/// When the log or the store fails, or the lake was exported from a log that this one does not continue.
+/// Fails on a log or store error, or if `log` is not a continuation of the previously exported log.
 pub async fn export<L: Log>(
     log: &L,
     lake: &Lake,
@@ -94,13 +97,13 @@ struct Run<'a, L> {
     log: &'a L,
     lake: &'a Lake,
     cursor: Cursor,
-    /// The cursor's file.
     position: Stored,
     summary: Summary,
 }
 
 impl<L: Log> Run<'_, L> {
-    /// Finds where to continue. After a restore that is the start: the lake may have rows of entries that the backup lacked.
+    /// Determines the entry to resume from. After a restore the export starts over, because the lake may have rows from
+    /// entries that the backup lacked.
     async fn begin(&mut self, cluster: String, options: &Options) -> Result<(), ExportError<L::Error>> {
         let is_same = self.cursor.cluster == cluster;
         let resumed = match self.cursor.entries.filter(|_| !options.rebuild) {
@@ -173,7 +176,7 @@ impl<L: Log> Run<'_, L> {
             self.cursor.last_sha256 = page.last().map(|leaf| Digest::of(leaf).to_string());
             for encoded in page {
                 let leaf = log::decode(entry, &encoded)?;
-                // Retention changes no row, and would have every old file rewritten.
+                // Retention events change no row, and would cause every old file to be rewritten.
                 if !matches!(leaf.event, Event::ReadingsDeleted { .. }) {
                     for inspection in leaf.event.subjects().inspections {
                         let mentions = files.entry(inspection.0 / NUMBERS_PER_FILE).or_default();
@@ -191,11 +194,11 @@ impl<L: Log> Run<'_, L> {
         Ok(self.save().await?)
     }
 
-    /// Replaces the rows of these inspections in one file of each table.
+    /// Replaces the rows of the given inspections in one file of each table.
     async fn update(&mut self, file: u64, mut mentions: Mentions) -> Result<(), ExportError<L::Error>> {
         let name = format!("{}-{:012}", self.summary.port, file * NUMBERS_PER_FILE);
-        // `inspections` is read last and written first. It is then never older than the other files, even beside another export,
-        // and no row goes back to an earlier state.
+        // `inspections` is read last and written first, so it is never older than the other files, even with a
+        // concurrent export. This prevents a row from reverting to an earlier state.
         let mut files = Vec::new();
         for table in TABLES.into_iter().rev() {
             files.insert(0, self.lake.read(table, &name).await?);
@@ -227,7 +230,7 @@ impl<L: Log> Run<'_, L> {
         }
         for ((table, mut file), new) in TABLES.into_iter().zip(files).zip(derived) {
             let is_replaced = |row: &Row| mentions.contains_key(&inspection_of(table, row));
-            // An empty file is written too: engines fail on a table without any.
+            // Empty files are written too, because query engines fail on a table with no files.
             if file.exists() && file.rows.iter().filter(|row| is_replaced(row)).eq(&new) {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! Rows as a Parquet file, and back. The same rows always give the same bytes.
+//! Encodes and decodes rows as Parquet files. The encoding is deterministic.
 
 use std::sync::Arc;
 
@@ -67,7 +67,8 @@ fn write_column<'a, T: DataType>(
 ) -> Result<()> {
     let convert = |value| convert(value).ok_or_else(|| ParquetError::General(format!("{value:?} has the wrong type")));
     let mut values = Vec::new();
-    // Definition: 0 is null, 1 a value or an empty list, 2 an element. Repetition: 1 continues a list.
+    // Definition levels: 0 for null, 1 for a scalar or an empty list, 2 for a list element. Repetition level 1
+    // continues a list.
     let mut levels: Vec<(i16, i16)> = Vec::new();
     for cell in cells {
         match cell {
@@ -96,7 +97,7 @@ pub(crate) fn read(table: &Table, content: Bytes) -> Result<Vec<Row>> {
     let file = SerializedFileReader::new(content)?;
     let expected = parse_message_type(&schema(table))?;
     if file.metadata().file_metadata().schema().get_fields() != expected.get_fields() {
-        return Err(ParquetError::General("it has other columns".to_owned()));
+        return Err(ParquetError::General("its columns do not match the schema".to_owned()));
     }
     let rows = file.get_row_iter(None)?;
     rows.map(|row| Ok(row?.get_column_iter().map(|(_, field)| value(field)).collect()))

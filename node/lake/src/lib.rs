@@ -1,4 +1,4 @@
-//! The data lake: the decision log as Parquet tables. `docs/reference/export-columns.md` has the schema.
+//! Exports the decision log to a data lake of Parquet tables. `docs/reference/export-columns.md` describes the schema.
 //!
 //! [`export`] reads a [`Log`] and updates a [`Lake`]. Start with `rows.rs` for the columns, and `export.rs` for the procedure.
 

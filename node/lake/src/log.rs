@@ -1,4 +1,4 @@
-//! Reading the decision log.
+//! Read access to the decision log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,22 +8,22 @@ use portcullis_domain::event::Leaf;
 
 use crate::error::{ExportError, LakeError};
 
-/// Two wanted entries this close together are read with one call.
+/// Requested entries that are at most this far apart are read in one call.
 const GAP_MAX: u64 = 256;
 
 /// The decision log of a cluster.
 pub trait Log {
-    /// Why it cannot be read.
+    /// The error returned when a read fails.
     type Error;
 
-    /// The cluster's id and the number of entries.
+    /// Returns the cluster ID and the number of entries.
     fn head(&self) -> impl Future<Output = Result<(String, u64), Self::Error>>;
 
-    /// At most `max` consecutive leaves, and at least one if the entry `from` exists.
+    /// Returns up to `max` consecutive leaves starting at entry `from`, and at least one if that entry exists.
     fn leaves(&self, from: u64, max: u64) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>>;
 }
 
-/// The first leaves of `from..to`, at least one.
+/// Reads a non-empty prefix of the leaves in `from..to`.
 pub(crate) async fn page<L: Log>(log: &L, from: u64, to: u64) -> Result<Vec<Bytes>, ExportError<L::Error>> {
     let leaves = log.leaves(from, to - from).await.map_err(ExportError::Log)?;
     if leaves.is_empty() {
@@ -33,7 +33,7 @@ pub(crate) async fn page<L: Log>(log: &L, from: u64, to: u64) -> Result<Vec<Byte
     Ok(leaves)
 }
 
-/// Scattered entries.
+/// Reads the given entries, coalescing nearby entries into range reads.
 pub(crate) async fn pick<L: Log>(
     log: &L,
     mut wanted: BTreeSet<u64>,

@@ -1,4 +1,4 @@
-//! The rows of one inspection in every table, as a pure function of its log entries.
+//! Derives an inspection's rows in every table, as a pure function of its log entries.
 //!
 //! No column holds a person's name, or free text: only numbers, times, codes, identifiers and the names of vessels.
 
@@ -16,7 +16,7 @@ use portcullis_reports::facts::{Country, Due, Facts, Tracked};
 
 use crate::table::{Row, Table, Value, table};
 
-/// The tables with rows about inspections, in the order of [`of`].
+/// The tables with per-inspection rows, in the order that [`from_leaves`] returns them.
 pub(crate) const TABLES: [&Table; 7] = [
     &INSPECTIONS,
     &EVIDENCE,
@@ -27,7 +27,7 @@ pub(crate) const TABLES: [&Table; 7] = [
     &IMAGE_READINGS,
 ];
 
-/// What a row is about.
+/// The inspection and log entry that a row describes.
 #[derive(Clone, Copy)]
 struct Key<'a> {
     port: &'a str,
@@ -36,7 +36,8 @@ struct Key<'a> {
     at: Timestamp,
 }
 
-/// The rows for all entries about an inspection, ascending. None for an exercise, or without the announcement.
+/// Derives the rows of each table from all of an inspection's leaves, given in log order. Returns `None` for an
+/// exercise or if the announcement is missing.
 pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> Option<[Vec<Row>; TABLES.len()]> {
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next()?;
@@ -74,7 +75,7 @@ pub(crate) fn of(port: &str, leaves: impl IntoIterator<Item = (u64, Leaf)>) -> O
         let next = records.get(at + 1).map(|next| &**next);
         outcome_row(key(record.entry, record.at), record, &record.examination, next)
     });
-    // A second reading is blind, so an open review has no rows.
+    // Second readings are blind, so a review is exported only once it is closed.
     let reviews = case.image_reviews.iter().filter(|review| review.outcome.is_some());
     let readings = reviews.flat_map(|review| {
         review
@@ -283,7 +284,7 @@ fn closure(closure: &Closure) -> &'static str {
     }
 }
 
-/// What the engine or an officer decided.
+/// A decision by the engine or an officer.
 #[derive(Default)]
 struct Decision {
     kind: &'static str,
@@ -295,7 +296,8 @@ struct Decision {
 }
 
 impl Decision {
-    /// The first ruling of a four-eyes approval is none: it is sealed, and has no effect yet.
+    /// Returns the decision that `leaf` records, if any. The first ruling of a four-eyes approval does not count,
+    /// because it is sealed and has no effect yet.
     fn of(leaf: &Leaf) -> Option<Self> {
         let mut decision = Self {
             kind: leaf.event.kind(),
@@ -309,7 +311,7 @@ impl Decision {
             Event::SecondLookGranted { verdict, .. } => {
                 (decision.kind, decision.verdict) = ("rescan", Some(verdict.clone()));
             }
-            // Without a lane, the selection itself decides.
+            // If the container is not sent to a lane, the selection is the decision.
             Event::Selected {
                 selection,
                 stage: Stage::Released | Stage::UnderReview | Stage::Held,

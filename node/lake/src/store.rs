@@ -1,4 +1,4 @@
-//! The files of a lake. Each is replaced atomically, and only if no other export has changed it.
+//! Reads and writes the files of a lake. A file is replaced atomically, and only if no other export has changed it.
 
 use std::fs::{File, TryLockError};
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ pub struct Lake {
     directory: Option<PathBuf>,
 }
 
-/// A file as it was read; without rows if it does not exist.
+/// A file's rows and the version at which they were read. A missing file has neither.
 pub(crate) struct Stored {
     table: &'static Table,
     name: String,
@@ -31,12 +31,14 @@ pub(crate) struct Stored {
 }
 
 impl Lake {
-    /// A lake in `store`. `directory` is its root if it is a file system, which has locks instead of conditional writes.
+    /// Creates a lake in `store`. If the store is a file system, pass its root as `directory`, so that the lake uses
+    /// file locks instead of conditional writes.
     pub fn new(store: Arc<dyn ObjectStore>, directory: Option<PathBuf>) -> Self {
         Self { store, directory }
     }
 
-    /// Keeps other exports of the port out of a directory, until the file is closed.
+    /// Locks a file-system lake against other exports of `port` until the returned file is closed. Returns `None` for
+    /// an object store.
     pub(crate) fn lock(&self, port: &str) -> Result<Option<File>, LakeError> {
         let Some(directory) = &self.directory else {
             return Ok(None);
@@ -52,7 +54,7 @@ impl Lake {
         }
     }
 
-    /// Reads the file `name`, without its extension, of a table.
+    /// Reads one file of `table`. `name` excludes the extension.
     pub(crate) async fn read(&self, table: &'static Table, name: &str) -> Result<Stored, LakeError> {
         let mut stored = Stored::absent(table, name);
         let path = stored.path();
@@ -73,7 +75,7 @@ impl Lake {
         Ok(stored)
     }
 
-    /// Writes its rows.
+    /// Writes `file.rows` to the store and updates `file.version`.
     pub(crate) async fn write(&self, file: &mut Stored) -> Result<(), LakeError> {
         let path = file.path();
         let content = format::write(file.table, &file.rows).map_err(|error| failed("encode", &path, error))?;
@@ -82,7 +84,8 @@ impl Lake {
                 let mode = file.version.clone().map_or(PutMode::Create, PutMode::Update);
                 return self.store.put_opts(&path, content.into(), mode.into()).await;
             }
-            // The store's temporary file would be in the table's directory, where Spark would read it.
+            // Stage the write elsewhere. Otherwise the store would create its temporary file in the table's directory,
+            // where Spark would read it.
             let staged = Path::from(format!("{STAGING}/{}.{}", file.name, file.table.name));
             let written = self.store.put(&staged, content.into()).await?;
             self.store.rename(&staged, &path).await.map(|()| written)
@@ -95,7 +98,7 @@ impl Lake {
         Ok(())
     }
 
-    /// Moves a port's files of a table out of the readers' sight, into a directory named `label`.
+    /// Moves a port's files in `table` to `_superseded/<label>`, which query engines ignore.
     pub(crate) async fn set_aside(&self, table: &Table, port: &str, label: &str) -> Result<(), LakeError> {
         let listed = self.store.list_with_delimiter(Some(&Path::from(table.name))).await;
         for object in listed.map_err(|error| failed("list", &table.name, error))?.objects {

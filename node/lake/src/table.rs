@@ -1,8 +1,8 @@
-//! Tables, and values of the few types that every query engine reads alike.
+//! Table schemas and values, limited to the types that all query engines read consistently.
 
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
 
-/// The end of the year 9999. Spark fails on a whole file if one time overflows its microseconds.
+/// The end of the year 9999. Spark rejects a whole file if one timestamp overflows when converted to microseconds.
 const LATEST_MS: u64 = 253_402_300_799_999;
 
 /// The type of a column. Every column may be null.
@@ -19,13 +19,13 @@ pub(crate) enum Kind {
 }
 
 pub(crate) struct Table {
-    /// Also its directory.
+    /// The table's name, which is also its directory name.
     pub(crate) name: &'static str,
     pub(crate) columns: &'static [(&'static str, Kind)],
 }
 
 impl Table {
-    /// A value of one of its rows; null if there is no such column.
+    /// Returns the value of `column` in `row`, or null if there is no such column.
     pub(crate) fn get<'a>(&self, row: &'a Row, column: &str) -> &'a Value {
         let at = self.columns.iter().position(|(name, _)| *name == column);
         at.and_then(|at| row.get(at)).unwrap_or(&Value::Null)
@@ -44,7 +44,7 @@ pub(crate) enum Value {
 }
 
 impl Value {
-    /// A list in ascending order, without repetitions and nulls.
+    /// Builds a sorted list without duplicates or nulls.
     pub(crate) fn set(items: impl IntoIterator<Item = impl Into<Self>>) -> Self {
         let mut items: Vec<Self> = items.into_iter().map(Into::into).collect();
         items.retain(|item| *item != Self::Null);
@@ -105,7 +105,7 @@ impl<T: Into<Self>> From<Option<T>> for Value {
     }
 }
 
-/// Defines a table together with the function that makes its rows, so that the two cannot differ.
+/// Defines a table's schema together with its row constructor, so that they cannot diverge.
 macro_rules! table {
     (
         $table:ident = $name:literal, $visibility:vis fn $row:ident($($argument:ident: $type:ty),* $(,)?) {

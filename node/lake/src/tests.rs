@@ -1,4 +1,4 @@
-//! Exports of hand-made logs into memory.
+//! Tests that export synthetic logs to an in-memory store.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::rows::{INSPECTIONS, OUTCOMES, TABLES, VISITS};
 use crate::table::{Row, Table, Value};
 use crate::{ExportError, Lake, LakeError, Log, Options, Summary, export, format};
 
-/// Stands for every name and free text.
+/// Used for all names and free text, none of which may reach the lake.
 const SECRET: &str = "Wanjiru";
 
 #[derive(Clone)]
@@ -56,7 +56,7 @@ impl Port {
         port
     }
 
-    /// Far apart, so that a short log fills several files.
+    /// Returns widely spaced numbers, so that a short log spans several files.
     fn number(&self) -> u64 {
         self.leaves.len() as u64 * 5000
     }
@@ -135,7 +135,8 @@ impl Port {
         self.push(Event::Departed { inspection, equipment });
     }
 
-    /// Two containers and an exercise are examined and leave. Then the first one's record is corrected.
+    /// Builds a log in which two containers and an exercise are examined and depart. The first container's examination
+    /// record is then corrected.
     fn busy(id: u8) -> Self {
         let mut port = Self::new(id);
         let first = port.announce(Vec::new());
@@ -184,7 +185,7 @@ impl Memory {
         memory
     }
 
-    /// The files that readers see.
+    /// Returns the files that are visible to query engines.
     async fn files(&self) -> BTreeMap<Path, Bytes> {
         let mut files = BTreeMap::new();
         for table in TABLES.into_iter().chain([&PORTS]) {
@@ -298,7 +299,7 @@ async fn the_files_are_the_same_however_often_the_export_ran_or_was_interrupted(
     assert_eq!(stepwise.run(&port, false).await.unwrap().files, 0);
     assert_eq!(stepwise.files().await, expected);
 
-    // An export to the head stopped after the first tables, and before it saved its position.
+    // Simulate a full export that was interrupted after the first `written` tables, before it saved the cursor.
     for (entries, written) in [(2, 1), (4, 1), (4, 4), (10, 3), (13, 5)] {
         let lake = Memory::of(&port.until(entries)).await;
         for (path, content) in &expected {

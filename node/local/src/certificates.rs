@@ -1,4 +1,4 @@
-//! Certificates for clusters that this program starts itself: for each node, for this process, and for people who want to look.
+//! Issues the certificates of a local cluster: for each node, for this process and for the demo users.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,16 +17,16 @@ use portcullis_wire::access::encode_role;
 use portcullis_wire::login::encode_secret;
 use tokio::time::{Instant, sleep};
 
-/// Who this process is.
+/// The identity of this process.
 const OWN: &str = "system/demo";
-/// Everything that this process does: announce, measure, judge, choose policies.
+/// The roles that this process needs to announce containers, send readings, decide cases and activate policies.
 const OWN_ROLES: [Role; 5] = [Role::System, Role::Device, Role::Officer, Role::Operator, Role::Analyst];
-/// People who may look and act, each with a file of their own.
+/// The demo users. Each gets a separate certificate file.
 const PEOPLE: [(&str, Role); 9] = [
     ("operator", Role::Operator),
     ("officer-1", Role::Officer),
     ("officer-2", Role::SeniorOfficer),
-    // Settles what the other two see differently.
+    // Resolves disagreements between the other two officers.
     ("officer-3", Role::Officer),
     ("analyst-1", Role::Analyst),
     ("image-analyst-1", Role::ImageAnalyst),
@@ -34,10 +34,10 @@ const PEOPLE: [(&str, Role); 9] = [
     ("auditor-1", Role::Auditor),
     ("administrator-1", Role::Administrator),
 ];
-/// Long enough for whoever leaves the demo open.
+/// Long enough for a demo that is left running.
 const LINK_MINUTES: u32 = 24 * 60;
 const LIVE: Duration = Duration::from_secs(30 * 24 * 3600);
-/// How long a new cluster may take to give out roles.
+/// How long to wait for a new cluster to apply role grants.
 const GRANTED_WITHIN: Duration = Duration::from_secs(20);
 
 /// The certificates of one cluster.
@@ -45,7 +45,8 @@ const GRANTED_WITHIN: Duration = Duration::from_secs(20);
 pub struct Certificates(PathBuf);
 
 impl Certificates {
-    /// Makes them in a folder, over older ones. From then on this process connects by its own.
+    /// Generates a CA and all certificates in `dir`, replacing its contents. Also sets the client identity of this
+    /// process.
     pub fn make(folder: &Path, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<Self> {
         if folder.exists() {
             std::fs::remove_dir_all(folder).with_context(|| format!("removing {}", folder.display()))?;
@@ -70,7 +71,7 @@ impl Certificates {
         self.0.join(format!("{}-{}.pem", name.kind.as_str(), name.id))
     }
 
-    /// Has a node show its certificate, and take this process for an administrator.
+    /// Configures a node to use its certificate and to accept this process as an administrator.
     pub fn configure(&self, config: &mut NodeConfig) {
         config.tls = Some(TlsSection {
             certificate: self.0.join(format!("node-{}.pem", config.node.id.0)),
@@ -82,12 +83,12 @@ impl Certificates {
             names: Vec::new(),
         });
         config.administrator = OWN.parse().ok();
-        // One name for a whole port, or for the clients of a measurement.
+        // Raise the per-client limits, because the whole simulated port, or all benchmark clients, share one identity.
         config.limits.calls_per_second = 1_000_000;
         config.limits.connections_each = 16_384;
     }
 
-    /// Gives everybody their roles, as soon as the cluster has any.
+    /// Grants all identities their roles, retrying until the cluster accepts grants.
     pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
         let nodes = Nodes::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
         let people = PEOPLE
@@ -115,12 +116,12 @@ impl Certificates {
         Ok(())
     }
 
-    /// Who may look at everything that runs.
+    /// Returns the path of the operator's certificate, which allows monitoring the whole cluster.
     pub fn operator(&self) -> PathBuf {
         self.0.join(format!("person-{}.pem", PEOPLE[0].0))
     }
 
-    /// How people come in, a line each: a link for a browser on this machine, and a certificate for commands.
+    /// Returns one line per demo user, with a new login link for a local browser and a certificate path for the CLI.
     pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
         let mut lines = Vec::new();
         for (id, role) in PEOPLE {
@@ -134,7 +135,7 @@ impl Certificates {
             };
             let maker = Identity::read(Files::one(self.file(&link_maker(id).parse()?)), Vec::new())?;
             let node = connect_as(&endpoint(address)?, maker).await?;
-            // This node may not have applied the maker's grant yet.
+            // This node may not have applied the creator's grant yet.
             let end = Instant::now() + GRANTED_WITHIN;
             while let Err(status) = call(&node, &request, Duration::from_secs(3)).await {
                 if Instant::now() > end {
@@ -143,7 +144,7 @@ impl Certificates {
                 sleep(Duration::from_millis(200)).await;
             }
             let file = self.0.join(format!("person-{id}.pem"));
-            // Without encryption, which nobody needs on this machine and whose authority no browser knows.
+            // Plain HTTP, because loopback needs no encryption and browsers do not trust the demo CA.
             lines.push(format!(
                 "{role}: http://{address}/login?link={secret} or --identity {}",
                 file.display()
@@ -153,8 +154,8 @@ impl Certificates {
     }
 }
 
-/// The administrator who creates a person's login link. Each person has their own, because people whose links have one maker count
-/// as one person in a four-eyes approval.
+/// Returns the administrator that creates `person`'s login link. Each person has a different one, because people whose
+/// links share a creator count as one person in a four-eyes approval.
 fn link_maker(person: &str) -> String {
     format!("system/admin-of-{person}")
 }

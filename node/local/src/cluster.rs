@@ -1,4 +1,4 @@
-//! The nodes of a demo: configuration, keys and folders of each, and their processes.
+//! Sets up a demo cluster's configuration, keys and directories, and manages its node processes.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -18,53 +18,53 @@ use crate::certificates::Certificates;
 use crate::process::{Server, stop_all};
 use crate::simulated_port::demo_lanes;
 
-/// A node that ends sooner after its start has something wrong with it.
+/// A node that exits sooner than this is treated as having failed to start.
 const SHORT_LIFE: Duration = Duration::from_secs(3);
 
-/// What a demo is made of.
+/// Settings for a demo cluster.
 pub struct Blueprint {
-    /// The directory of all its files.
+    /// The root directory for the cluster's files.
     pub dir: PathBuf,
     /// The number of nodes.
     pub nodes: u32,
     /// The number of lanes.
     pub lanes: u32,
-    /// Which devices the lanes have.
+    /// The set of devices on each lane.
     pub outfit: Outfit,
-    /// First port; 0 takes free ones.
+    /// The first TCP port, or 0 to pick free ports.
     pub port: u16,
-    /// The port's clock.
+    /// The clock of the simulated port.
     pub clock: PortClock,
-    /// Nodes are declared down sooner than in a real port.
+    /// Declare nodes down sooner than in production.
     pub hasty: bool,
-    /// `KEY=VALUE` over all that.
+    /// Node configuration overrides, as `KEY=VALUE`.
     pub set: Vec<String>,
-    /// Everybody has a certificate, and everything is encrypted.
+    /// Enables mTLS for all nodes and clients.
     pub tls: bool,
 }
 
-/// The nodes of a demo, as processes.
+/// A demo cluster whose nodes run as child processes.
 pub struct Cluster {
     /// The cluster id.
     pub id: ClusterId,
-    /// The directory of all its files.
+    /// The root directory for the cluster's files.
     pub dir: PathBuf,
     /// The processes, by node id.
     pub nodes: BTreeMap<u64, Server>,
     /// The configured lanes.
     pub lanes: Vec<LaneSpec>,
-    /// The keys of their devices.
+    /// The signing keys of the lanes' devices.
     pub keys: BTreeMap<DeviceId, SigningKey>,
     /// A lane id that is not in use.
     pub spare_lane: LaneId,
     /// None without TLS.
     pub certificates: Option<Certificates>,
-    // Held as long as the demo runs, so that two demos do not share a folder.
+    // Held while the demo runs, so that two demos cannot share a directory.
     _lock: File,
 }
 
 impl Cluster {
-    /// Lays out folder, keys and configuration. What an earlier demo left there is removed.
+    /// Creates the directories, keys and configuration files, removing those of an earlier demo.
     pub fn lay_out(blueprint: &Blueprint) -> anyhow::Result<Self> {
         let dir = &blueprint.dir;
         std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
@@ -104,9 +104,8 @@ impl Cluster {
             if let Some(certificates) = &certificates {
                 certificates.configure(config);
             }
-            // A demo shares two cores with its port: nodes are declared down sooner than in a real port, and still late
-            // enough for a process that only waits for its turn.
-            // All nodes and the simulated port share one machine.
+            // All nodes and the simulated port share one machine, which may have only two cores. The timeouts detect
+            // failures sooner than in production, but still tolerate a process that is waiting for a CPU.
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
@@ -142,10 +141,10 @@ impl Cluster {
         self.nodes.values().map(|node| node.address.clone()).collect()
     }
 
-    /// Nodes that should run and have ended by themselves, or by somebody else's hand; each is told once.
+    /// Returns the nodes that exited unexpectedly or were killed externally. Each exit is reported once.
     ///
     /// # Errors
-    /// When one of them hardly ran: it would do so again, and its log says why.
+    /// Fails if a node exited right after starting, because a restart would fail too. The node's log has the cause.
     pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
         let mut ended = Vec::new();
         for node in self.nodes.values_mut() {
@@ -162,18 +161,18 @@ impl Cluster {
         Ok(ended)
     }
 
-    /// Asks every node to stop, and kills those that do not.
+    /// Stops all nodes gracefully, and kills those that do not exit in time.
     pub async fn stop_all(&mut self) {
         stop_all(self.nodes.values_mut()).await;
     }
 }
 
-/// Where a demo keeps its files unless it is told otherwise.
+/// Returns the default directory for a demo's files.
 pub fn default_dir() -> PathBuf {
     std::env::temp_dir().join("portcullis-demo")
 }
 
-/// Where a demo keeps the key of a device.
+/// Returns the path of a device's key file in the demo directory `dir`.
 pub fn key_file(dir: &Path, device: &str) -> PathBuf {
     dir.join("keys").join(format!("{device}.key"))
 }

@@ -1,5 +1,5 @@
-//! Nodes and a simulated port on this machine, for the demo, benchmarks, drills and the device check. Internal to the
-//! `portcullis` binary: not a stable API.
+//! Runs a cluster and a simulated port on this machine, for the demo, benchmarks, drills and the device check. Start
+//! with the `cluster` module. This crate is internal to the `portcullis` binary and has no stable API.
 //!
 //! | module | purpose |
 //! |---|---|

@@ -1,4 +1,5 @@
-//! The link to a standby: TCP proxies on loopback that delay, limit and count its traffic, and can fail.
+//! Simulates the network link to a standby, using loopback TCP proxies that add latency, limit bandwidth, count bytes
+//! and inject outages.
 
 mod socket_owner;
 
@@ -15,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-/// Each direction of a connection has at most this many chunks of this size in flight.
+/// Maximum number of chunks in flight in each direction of a connection.
 const CHUNKS_MAX: usize = 1024;
 const CHUNK_BYTES: usize = 4 << 10;
 /// A connection queues data this far ahead, so that a late timer does not leave the link idle.
@@ -88,18 +89,18 @@ impl Link {
         Ok(address)
     }
 
-    /// Call this each time that the standby is started.
+    /// Sets the standby's process ID. Must be called each time the standby starts.
     pub fn set_standby_pid(&self, pid: Option<u32>) {
         self.shared.standby_pid.store(pid.unwrap_or(0), Ordering::Relaxed);
     }
 
-    /// Limits each direction to so many Mbit/s, which all connections share.
+    /// Limits each direction to `mbit` Mbit/s, shared by all connections. `None` removes the limit.
     pub fn set_bandwidth(&self, mbit: Option<f64>) {
         let bits = mbit.map_or(0, |mbit| (mbit * 1e6) as u64);
         self.shared.bits_per_second.store(bits, Ordering::Relaxed);
     }
 
-    /// A link that goes down loses the data in flight.
+    /// Brings the link up or down. Data in flight is lost when it goes down.
     pub fn set_up(&self, up: bool) {
         self.shared.up.send_replace(up);
     }
@@ -122,7 +123,7 @@ impl Drop for Link {
 }
 
 impl Direction {
-    /// Queues `bytes`, and returns when the last of them is on the wire.
+    /// Queues `bytes`, and returns the time at which their transmission will finish.
     fn transmit(&self, bytes: u64, bits_per_second: u64) -> Instant {
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         let nanos = (bytes * 8_000_000_000).checked_div(bits_per_second).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Servers as real processes on this machine: starting, killing, pausing and ending them. What the demo and the benchmark share.
+//! Starts, kills, pauses and stops local server processes, for the demo and benchmarks.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -18,13 +18,13 @@ use tokio::time::Instant;
 /// How long a server may take to stop before it is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(8);
 
-/// A server's process: how it is started, and whether it runs.
+/// A server's command line and, while it runs, its child process.
 pub struct Server {
-    /// Its number in the cluster.
+    /// The server's ID in the cluster.
     pub id: u64,
-    /// Where clients reach it, host:port.
+    /// The address that clients connect to, as `host:port`.
     pub address: String,
-    /// Where its standard error goes.
+    /// The file that receives the server's standard error.
     pub log: PathBuf,
     program: PathBuf,
     arguments: Vec<OsString>,
@@ -33,7 +33,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// A server that does not run yet.
+    /// Creates a server without starting it.
     pub fn new(id: u64, address: String, log: PathBuf, program: PathBuf, arguments: Vec<OsString>) -> Self {
         Self {
             id,
@@ -46,8 +46,8 @@ impl Server {
         }
     }
 
-    /// A node of this very program, which stops by itself when this process ends, however that happens. `set` holds
-    /// `KEY=VALUE` over its configuration.
+    /// Creates a node that runs the current executable and stops when this process exits for any reason. Each item of
+    /// `set` is a `KEY=VALUE` configuration override, passed with `--set`.
     fn node(id: u64, address: String, log: PathBuf, config: &Path, set: &[String]) -> anyhow::Result<Self> {
         let program = std::env::current_exe().context("locating the portcullis binary")?;
         let mut arguments: Vec<OsString> = ["node", "run", "--stop-with-stdin", "--config"].map(Into::into).into();
@@ -58,8 +58,9 @@ impl Server {
         Ok(Self::new(id, address, log, program, arguments))
     }
 
-    /// The nodes of a new cluster, laid out in `dir`: node 1 founds it and has its data in `node-1/data`. `adjust` changes what
-    /// they have in common, from the defaults; `set` is as in `Server::node`.
+    /// Writes the configuration files for a new cluster in `dir`, and returns its nodes. Node N stores its data in
+    /// `node-N/data`, and node 1 bootstraps the cluster. `adjust` modifies each node's default configuration, and
+    /// `overrides` holds `KEY=VALUE` settings that take precedence.
     pub fn nodes(
         dir: &Path,
         cluster: ClusterId,
@@ -101,10 +102,10 @@ impl Server {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(log)
-            // A demo starts nodes again that have ended.
+            // The demo restarts nodes that exit.
             .env("PORTCULLIS_SUPERVISED", "1")
             .kill_on_drop(true)
-            // Ctrl-C in the terminal goes to this process, which then stops its servers in order.
+            // With a separate process group, Ctrl-C reaches only this process, which then stops its servers gracefully.
             .process_group(0)
             .spawn()
             .with_context(|| format!("starting {}", self.program.display()))?;
@@ -113,20 +114,20 @@ impl Server {
         Ok(())
     }
 
-    /// Its process id, while it runs.
+    /// Returns the process ID if the server is running.
     pub fn pid(&self) -> Option<u32> {
         self.child.as_ref().and_then(Child::id)
     }
 
-    /// How long ago it was started last.
+    /// Returns the time since the server was last started.
     pub fn age(&self) -> Duration {
         self.started.elapsed()
     }
 
-    /// How it ended, if it should run and has ended by itself, or by somebody else's hand. Told once.
+    /// Returns the exit status if the server exited unexpectedly or was killed externally. Each exit is reported once.
     ///
     /// # Errors
-    /// When the operating system does not say.
+    /// Fails if the process status cannot be queried.
     pub fn ended(&mut self) -> anyhow::Result<Option<ExitStatus>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let status = child.try_wait()?;
@@ -147,12 +148,12 @@ impl Server {
         Ok(())
     }
 
-    /// Stops the process from running, without its knowledge.
+    /// Suspends the process with `SIGSTOP`, which it cannot intercept.
     pub fn pause(&self) {
         self.signal(Signal::STOP);
     }
 
-    /// Lets a paused process go on.
+    /// Resumes a paused process.
     pub fn resume(&self) {
         self.signal(Signal::CONT);
     }
@@ -163,13 +164,13 @@ impl Server {
             .and_then(|pid| i32::try_from(pid).ok())
             .and_then(Pid::from_raw);
         if let Some(pid) = pid {
-            // The process is our child and not yet waited for, so its id cannot belong to anyone else.
+            // The child has not been reaped yet, so its PID cannot have been reused.
             let _ = kill_process(pid, signal);
         }
     }
 }
 
-/// Asks every server to stop, and kills those that do not.
+/// Sends `SIGTERM` to every server, and kills those that do not exit in time.
 pub async fn stop_all(servers: impl Iterator<Item = &mut Server>) {
     let mut servers: Vec<_> = servers.collect();
     for server in &servers {

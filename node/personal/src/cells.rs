@@ -1,19 +1,21 @@
-//! The only tables that hold personal bytes, laid out so that SQLite never leaves a stale copy.
+//! The only tables that hold personal data, laid out so that SQLite never leaves a stale copy.
 //!
-//! `secure_delete` zeroes deleted rows and freed pages, but not the bytes that stay behind when rows move between pages. So:
-//! - A small value is a row of `cell`. That table is only appended to, which moves no rows. A row is overwritten in place with a
-//!   value of the same size, and reused through `free_cell`.
-//! - A large value is a row of `large_cell`, behind a page of zeros. It lies wholly in overflow pages, which never move.
+//! `secure_delete` zeroes deleted rows and freed pages, but not the bytes left behind when rows move between pages.
+//! Values therefore must never move:
+//! - A small value is a row of `cell`. Rows are only added at the end of that table, so existing rows stay in place. An
+//!   erased row is overwritten with zeros of the same size, and reused through `free_cell`.
+//! - A large value is a row of `large_cell`, prefixed with a page of zeros. That pushes the whole value into overflow
+//!   pages, which never move.
 
 use rusqlite::params;
 
 use crate::error::Error;
 use crate::statements::Statements;
 
-/// The largest row of `cell`. It fits into a page.
+/// Maximum size of a row of `cell`. Such a row fits in one page.
 pub(crate) const SMALL_MAX: usize = 2048;
 const SMALL_MIN: usize = 64;
-/// The page size, and so more than SQLite keeps of a row in the table's own pages.
+/// One page, which exceeds the part of a row that SQLite stores outside overflow pages.
 const PADDING: usize = 4096;
 
 pub(crate) const SCHEMA: &str = "
@@ -23,22 +25,22 @@ pub(crate) const SCHEMA: &str = "
 
 const OVERWRITE: &str = "UPDATE cell SET data = ? WHERE no = ?";
 
-/// Where a value is. Its size determines the table.
+/// The location of a stored value. `size` determines the table.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Cell {
     pub(crate) no: i64,
     pub(crate) size: u32,
 }
 
-/// The size of the row for a small value.
+/// Returns the size of the `cell` row for a value, or `None` if the value belongs in `large_cell`.
 fn capacity(size: u32) -> Option<u32> {
     (size as usize <= SMALL_MAX).then(|| size.next_power_of_two().max(SMALL_MIN as u32))
 }
 
-/// Writes cells within one transaction that erases none.
+/// Writes cells within one transaction, which must not erase any cell.
 #[derive(Default)]
 pub(crate) struct Writer {
-    /// The capacities, as bits, that have no free cell left.
+    /// Bit mask of the capacities (powers of two) that have no free cell left.
     exhausted: u32,
 }
 

@@ -1,7 +1,8 @@
-//! Originals of documents, and the index that finds those that name a trader.
+//! Stores original documents and looks them up by trader name.
 //!
-//! Each original has a second record with its digest and its normalised names. The index has the same short pseudonyms as that of
-//! the traders, so a candidate is confirmed by reading that record.
+//! Each document has a companion record with its digest and the normalised names that it contains. Like the trader
+//! index, the name index uses short pseudonyms that can collide, so each candidate is confirmed by reading the
+//! companion record.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +18,9 @@ use crate::statements::Statements;
 use crate::store::{Store, int, read};
 
 impl Record {
-    /// The record of the names in a document; none if there are none. Its salt derives from the document, so a retry gives the
-    /// same record, and only somebody who has the document can test it.
+    /// Builds the record that lists the names in `document`, or returns `None` if there are no names. The salt is
+    /// derived from the document, so a retry produces the same record, and guesses cannot be checked against the
+    /// commitment without the document.
     pub fn document_names<'a>(document: &Record, names: impl IntoIterator<Item = &'a str>) -> Option<Self> {
         let names: BTreeSet<String> = names.into_iter().map(normalize).collect();
         let mut content = document.id().0.to_vec();
@@ -34,7 +36,7 @@ impl Record {
     }
 }
 
-/// The originals that have this name, and their records of names.
+/// Returns the IDs of the documents that contain `name`, and of their companion records.
 pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>, Error> {
     let name = normalize(name).into_bytes();
     let pseudonym = key::pseudonym(&key::read(sql)?, &name);
@@ -53,7 +55,8 @@ pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>
 }
 
 impl Store {
-    /// The stored originals of an inspection with their sizes, in the order in which this node got them.
+    /// Returns the IDs and sizes of an inspection's stored original documents, in the order that this node received
+    /// them.
     pub fn documents_of(&self, no: InspectionNo) -> Result<Vec<(Digest, u32)>, Error> {
         self.statements().all(
             "SELECT id, size FROM link CROSS JOIN record ON record.no = link.record
@@ -71,7 +74,7 @@ mod tests {
     use super::*;
     use crate::{Change, Cursor, Cutoffs, Lookup};
 
-    /// Stores a document that concerns these inspections.
+    /// Stores a document and links it to `inspections`.
     fn keep(store: &mut Store, text: &str, names: &[&str], inspections: std::ops::Range<u64>) -> [Digest; 2] {
         let document = Record::document(text.into());
         let names = Record::document_names(&document, names.iter().copied()).unwrap();

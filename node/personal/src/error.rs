@@ -1,12 +1,13 @@
-//! Why the store cannot be read or written.
+//! The store's error type.
 
 use portcullis_domain::id::Digest;
 use rusqlite::ErrorCode;
 
-/// Why the store cannot be read or written. No variant contains personal data.
+/// An error reading or writing the store. No variant contains personal data.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Error {
-    /// The database is corrupt, or of a newer release. It is never replaced automatically: it may hold the last copy of a record.
+    /// The database is corrupt or was written by a newer release. It is never replaced automatically, because it may
+    /// hold the last copy of a record.
     #[error(
         "the personal data store is damaged ({0}); stop the node and move `personal` out of its data directory, so that it refills \
          from the other nodes, or restore a backup"
@@ -23,7 +24,7 @@ pub enum Error {
 impl From<rusqlite::Error> for Error {
     fn from(error: rusqlite::Error) -> Self {
         match error.sqlite_error_code() {
-            // Without a code, a row was missing or a column had the wrong type.
+            // An error without an SQLite code means that a row was missing or a column had the wrong type.
             Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) | None => Self::Damaged(error.to_string()),
             Some(_) => Self::Storage(error.to_string()),
         }

@@ -1,4 +1,4 @@
-//! The store's files: opening them, checkpoints, and copying them for a backup while the node runs.
+//! Opens and checkpoints the store's files, and copies them for online backups.
 //!
 //! Only a checkpoint writes to the database file, and it holds the directory's lock exclusively. A backup holds that lock shared,
 //! so it sees a database file that does not change and a WAL that only grows.
@@ -19,10 +19,11 @@ const DATABASE: &str = "records.sqlite";
 const WAL: &str = "records.sqlite-wal";
 /// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
 const VFS: &str = "unix-excl";
-/// The size of the parts of a backup.
+/// Maximum size of one backup part.
 const PART_BYTES: u64 = 4 << 20;
 
-/// Opens a file that only its owner can read, and creates it and its directory if needed. SQLite gives the WAL the same mode.
+/// Opens an owner-only file for appending, creating it and its directory if needed. SQLite gives the WAL the same
+/// permissions.
 fn append_to(directory: &Path, name: &str) -> io::Result<File> {
     DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
     File::options()
@@ -61,7 +62,8 @@ pub(crate) fn connect_read_only(directory: &Path) -> Result<Option<(Connection, 
     Ok(Some((db, lock)))
 }
 
-/// Keeps checkpoints away from an existing store until the result is dropped. They would wait for a reader, and stall writes.
+/// Prevents checkpoints of an existing store until the returned lock is dropped. A checkpoint would otherwise wait for
+/// the reader and stall writes.
 pub(crate) fn lock_for_reading(directory: &Path) -> Result<File, Error> {
     if let Some(name) = [DATABASE, WAL]
         .iter()
@@ -78,7 +80,8 @@ pub(crate) fn wal_bytes(directory: &Path) -> u64 {
     std::fs::metadata(directory.join(WAL)).map_or(0, |wal| wal.len())
 }
 
-/// Moves the WAL into the database file and truncates it. False if a backup is reading the files.
+/// Moves the WAL's contents into the database file and truncates the WAL. Returns `false` if a backup is reading the
+/// files.
 pub(crate) fn checkpoint(db: &Connection, directory: &Path) -> Result<bool, Error> {
     let lock = File::open(directory)?;
     match lock.try_lock() {
@@ -87,24 +90,27 @@ pub(crate) fn checkpoint(db: &Connection, directory: &Path) -> Result<bool, Erro
         Err(TryLockError::Error(error)) => return Err(error.into()),
     }
     let busy: bool = db.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
-    // SQLite does not sync the truncation, which a power loss could undo. It holds no lock on the WAL that closing would drop.
+    // SQLite does not sync the truncation, so a power loss could undo it. Opening and closing the WAL here is safe,
+    // because SQLite holds no POSIX lock on that file.
     File::open(directory.join(WAL))?.sync_all()?;
     Ok(!busy)
 }
 
-/// A consistent copy of a store, also of one in use, as named parts. Until it is dropped, erasures on that node are not final.
+/// An iterator over a consistent copy of a store, split into named parts. The store may be in use. Erasures on its node
+/// do not become final until the iterator is dropped.
 #[derive(Debug)]
 pub struct Parts {
     _lock: Option<File>,
-    /// The files that are left, the next one last, each with its number of parts so far.
+    /// The remaining files in reverse order, each with the number of parts read so far.
     files: Vec<(&'static str, io::Take<File>, u64)>,
 }
 
 impl Parts {
-    /// Starts to read the store in `directory`; there are no parts if it does not exist. Not for the process that has it open.
+    /// Starts reading the store in `directory`. Yields no parts if the store does not exist. Must not be called by the
+    /// process that has the store open.
     ///
     /// # Errors
-    /// When its files cannot be opened.
+    /// Fails if the store's files cannot be opened.
     pub fn read(directory: &Path) -> io::Result<Self> {
         let open = |path: &Path| match File::open(path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -123,15 +129,15 @@ impl Parts {
         Ok(Self { _lock: lock, files })
     }
 
-    /// Whether `name` can be the name of a part. Such a name is safe as a file name.
+    /// Returns whether `name` is a valid part name. Valid part names are safe to use as file names.
     pub fn is_name(name: &str) -> bool {
         file_of(name).is_some()
     }
 
-    /// Appends a part to the store in `directory`, which is being restored. Parts must come in the order of their names.
+    /// Appends a part to the store being restored in `directory`. Parts must be passed in name order.
     ///
     /// # Errors
-    /// When the name is not that of a part, or the file cannot be written.
+    /// Fails if `name` is not a valid part name or the file cannot be written.
     pub fn restore(directory: &Path, name: &str, part: &[u8]) -> io::Result<()> {
         let file = file_of(name).ok_or_else(|| io::Error::other(format!("{name} is not a part of the store")))?;
         let mut file = append_to(directory, file)?;

@@ -1,6 +1,8 @@
-//! The key of the pseudonyms, and its checksum. With a damaged key, lookups by name would silently find nothing.
+//! The pseudonym key and its checksum. Without the checksum, a corrupt key would make lookups by name silently find
+//! nothing.
 //!
-//! The checksum has a table of its own, which releases up to 0.4.0 ignore. All other keys are records, and have commitments.
+//! The checksum is in a separate table, which releases up to 0.4.0 ignore. All other keys are stored as records, so
+//! their commitments protect them.
 
 use portcullis_domain::id::Digest;
 
@@ -9,7 +11,7 @@ use crate::statements::Statements;
 
 pub(crate) const SCHEMA: &str = "CREATE TABLE IF NOT EXISTS key_checksum (sha256 BLOB NOT NULL);";
 
-/// The key, if it matches its checksum.
+/// Reads the key and verifies its checksum.
 pub(crate) fn read(sql: &mut Statements<'_>) -> Result<Vec<u8>, Error> {
     let stored: Option<(Vec<u8>, Vec<u8>)> =
         sql.first("SELECT key, sha256 FROM state, key_checksum", [], |row| row.try_into())?;
@@ -29,7 +31,7 @@ pub(crate) fn pseudonym(key: &[u8], normalised: &[u8]) -> u16 {
     u16::from_be_bytes([high, low])
 }
 
-/// Gives a new or an older store its checksum, unless the oldest names show that the key has changed since they were stored.
+/// Adds the checksum if the store has none, unless the oldest stored pseudonyms no longer match the key.
 pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
     let unchecked = "SELECT key FROM state WHERE NOT EXISTS (SELECT 1 FROM key_checksum)";
     let Some(key) = sql.first(unchecked, [], |row| row.get::<_, Vec<u8>>(0))? else {
@@ -47,7 +49,7 @@ pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// The same in memory, for a connection that must not write.
+/// Like `add_checksum`, but uses an in-memory table, for read-only connections.
 pub(crate) fn add_temporary_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
     if sql
         .first(

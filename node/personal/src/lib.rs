@@ -1,8 +1,11 @@
 //! One node's replica of the personal data store: names, notes, photos, watch lists and the key of the random draw.
 //!
-//! A [`Record`] is named by its commitment, which is all that the decision log holds of it. [`Change`]s from the log link records
-//! to inspections and erase them. After an erasure and a [checkpoint](Store::checkpoint), no byte of the record is in any file.
-//! Replication is in `portcullis-server`; `docs/adr/personal-data.md` explains the design.
+//! A [`Record`] is identified by its commitment, and the decision log stores only that commitment. [`Change`]s from the
+//! log link records to inspections and erase them. After an erasure and a [checkpoint](Store::checkpoint), no byte of
+//! the record remains in any file.
+//!
+//! Start at `Store` in `store.rs`. Replication is in `portcullis-server`; `docs/adr/personal-data.md` explains the
+//! design.
 #![allow(clippy::missing_errors_doc)]
 
 mod cells;

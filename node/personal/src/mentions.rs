@@ -14,14 +14,14 @@ pub(crate) const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS mention (pseudonym INTEGER, record INTEGER, PRIMARY KEY (pseudonym, record)) WITHOUT ROWID;
     CREATE INDEX IF NOT EXISTS mention_by_record ON mention (record);";
 
-/// The document and the names of a [`Kind::DocumentNames`] record.
+/// Parses a [`Kind::DocumentNames`] record into the document's digest and its names.
 pub(crate) fn parts(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u8]>)> {
     let (document, names) = record.content().split_first_chunk()?;
     let names = names.split(|byte| *byte == b'\n').filter(|name| !name.is_empty());
     (record.kind() == Kind::DocumentNames).then_some((Digest(*document), names))
 }
 
-/// Indexes a record that has just been stored, if it holds the names of a document.
+/// Indexes a newly stored `DocumentNames` record. Ignores other kinds.
 pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<(), Error> {
     let Some((_, names)) = parts(record) else { return Ok(()) };
     let key = key::read(sql)?;
@@ -32,7 +32,8 @@ pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Resul
         .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, no]))
 }
 
-/// Whether every name of a stored record, if it holds those of a document, leads to it.
+/// Returns whether every name in a `DocumentNames` record is indexed. A record of any other kind must have no index
+/// entries.
 pub(crate) fn is_indexed(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<bool, Error> {
     let indexed = sql.all("SELECT pseudonym FROM mention WHERE record = ?", [no], |row| {
         row.get::<_, u16>(0)

@@ -1,4 +1,4 @@
-//! Names regardless of case, accents, spacing and punctuation, and finding them in free text.
+//! Normalises names (ignoring case, accents, spacing and punctuation) and finds them in free text.
 //!
 //! This is deliberately stricter than watch-list matching: an export or an erasure must not include a similar name.
 
@@ -7,7 +7,7 @@ use std::ops::Range;
 use portcullis_domain::manifest::PartyDetails;
 use unicode_normalization::char::decompose_compatible;
 
-/// A shorter normalised name, in bytes, is not looked for in text: it would match ordinary words.
+/// Shorter normalised names are not searched for in text, because they would match ordinary words.
 const MENTION_MIN: usize = 3;
 
 /// Appends the normalised form of one character, which is empty for spaces, punctuation and accents.
@@ -26,8 +26,8 @@ fn fold(c: char, out: &mut String) {
     });
 }
 
-/// The form in which two spellings of a name are equal. A name without letters or digits is only trimmed. A party's
-/// address and country are no part of its name.
+/// Normalises a name so that its different spellings compare equal. A party's address and country are dropped. A name
+/// without letters or digits is only trimmed.
 pub fn normalize(name: &str) -> String {
     let name = PartyDetails::of(name).name;
     let mut folded = String::with_capacity(name.len());
@@ -68,7 +68,8 @@ pub(crate) fn mentions(text: &str, name: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// Replaces each mention of a name by its placeholder. Where two overlap, the first and then the longer one wins.
+/// Replaces each mention of a name with its placeholder. If mentions overlap, the earliest wins, and the longest breaks
+/// a tie.
 pub fn redact(text: &str, names: &[(&str, &str)]) -> String {
     let mut found = Vec::new();
     for (name, placeholder) in names {
@@ -86,7 +87,7 @@ pub fn redact(text: &str, names: &[(&str, &str)]) -> String {
     redacted + &text[done..]
 }
 
-/// Converts text to Unicode's composed form, which is the same on every keyboard.
+/// Converts text to Unicode NFC, so that it does not depend on the input method.
 pub fn to_nfc(text: &str) -> String {
     unicode_normalization::UnicodeNormalization::nfc(text).collect()
 }

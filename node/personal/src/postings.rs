@@ -1,8 +1,9 @@
-//! The indexes with random keys, as one log-structured merge tree.
+//! Stores all indexes with random keys in one log-structured merge tree.
 //!
-//! In a large B-tree, every insert with a random key rewrites a page of its own. Here triggers add postings to level 0, which is
-//! small. A full level passes a range of adjacent postings to the next one, so that many share a page write. A lookup probes every
-//! level. Levels are numbered 0, -1, -2 and so on: a scan returns the postings of a key oldest first.
+//! In a large B-tree, each insert with a random key rewrites a different page. Instead, triggers add postings to level
+//! 0, which is small. When a level is full, a range of adjacent postings moves to the next level, so that many postings
+//! share a page write. A lookup probes every level. Levels are numbered 0, -1, -2 and so on, so that a scan returns a
+//! key's postings oldest first.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -12,11 +13,11 @@ use rusqlite::{Connection, params};
 use crate::error::Error;
 use crate::statements::Statements;
 
-/// The postings in a full level 0. Unit tests reach more levels with fewer.
+/// In postings. Smaller in unit tests, so that they exercise more levels.
 const FIRST_LEVEL: i64 = if cfg!(test) { 16 } else { 16_384 };
-/// How many times larger each further level is.
+/// The capacity ratio between consecutive levels.
 const FANOUT: i64 = 8;
-/// The changed rows between two calls of [`merge`].
+/// Number of changed rows between calls to [`merge`].
 pub(crate) const MERGE_EVERY: u64 = FIRST_LEVEL as u64 / 2;
 
 /// A level's `size` is an upper bound, because deletions do not lower it. Its next merge starts at `next_space` and `next_key`.
@@ -66,7 +67,7 @@ impl Index {
         }
     }
 
-    /// The postings of all rows, as the end of a `SELECT`.
+    /// Returns the SQL, without the leading `SELECT`, that yields the postings of all rows.
     fn postings(&self) -> String {
         let Self { table, column, .. } = self;
         format!("{} FROM {table} WHERE {column} IS NOT NULL", self.posting(table))
@@ -122,7 +123,8 @@ pub(crate) fn create_triggers(db: &Connection) -> Result<(), Error> {
     Ok(db.execute_batch(&String::from_iter(INDEXES.iter().map(Index::triggers)))?)
 }
 
-/// Empties level 0 if it is full, and moves the excess of each further level to the next. No level moves much more than level 0 did.
+/// Flushes level 0 if it is full, and cascades each deeper level's excess to the next. No level moves many more
+/// postings than level 0 did.
 pub(crate) fn merge(sql: &mut Statements<'_>) -> Result<(), Error> {
     if count(sql, 0)? < FIRST_LEVEL {
         return Ok(());
@@ -163,7 +165,7 @@ fn move_down(sql: &mut Statements<'_>, level: i32, max: i64) -> Result<i64, Erro
     )?;
     let wraps = end.is_none();
     let (end_space, end_key, end_value) = end.unwrap_or((i64::MAX, Value::Integer(0), 0));
-    // Twice as fast as an update of the level.
+    // Inserting and deleting is twice as fast as updating the `level` column.
     let range = params![level, space, key, end_space, end_key, end_value];
     sql.run(
         "INSERT OR FAIL INTO posting SELECT level - 1, space, key, value FROM posting
@@ -186,7 +188,8 @@ fn move_down(sql: &mut Statements<'_>, level: i32, max: i64) -> Result<i64, Erro
     Ok(moved)
 }
 
-/// The traders' rows are in random order too, so new visits are counted in a small table first.
+/// Adds the buffered visit counts to `trader` once the buffer is full. They are buffered because updates to `trader`
+/// also hit random pages.
 fn add_buffered_visits(sql: &mut Statements<'_>) -> Result<(), Error> {
     if sql.first("SELECT count(*) FROM visit_buffer", [], |row| row.get(0))? < Some(FIRST_LEVEL) {
         return Ok(());
@@ -207,7 +210,7 @@ pub(crate) fn match_tables(db: &Connection) -> Result<bool, Error> {
     Ok(checksum(db, &expected)? == checksum(db, "SELECT space, key, value FROM lookup")?)
 }
 
-/// A checksum of the postings that a query returns, in any order.
+/// Computes an order-independent checksum of the postings that `query` returns.
 fn checksum(db: &Connection, query: &str) -> Result<u64, Error> {
     let (mut statement, mut sum) = (db.prepare(query)?, 0_u64);
     let mut rows = statement.query([])?;

@@ -1,4 +1,4 @@
-//! Questions about traders, hits and retention.
+//! Queries for traders, watch-list hits and expired records.
 
 use std::collections::BTreeSet;
 
@@ -14,25 +14,25 @@ use crate::statements::Statements;
 use crate::store::{Store, int, read};
 use crate::{documents, traders};
 
-/// What is known about a hit of one name on one list entry.
+/// The status of a match between a name and a watch-list entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KnownHit {
-    /// It is neither logged for this inspection nor dismissed.
+    /// Neither logged for this inspection nor dismissed.
     New,
-    /// It is logged for this inspection.
+    /// Already logged for this inspection.
     Logged,
-    /// It was dismissed, on any inspection.
+    /// Dismissed on this or any other inspection.
     Dismissed,
 }
 
-/// The records of one normalised name.
+/// A trader, identified by its normalised name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trader {
-    /// The spelling of the newest visit.
+    /// The name as spelled in the most recent visit.
     pub name: String,
-    /// Its totals, without exercises and withdrawn announcements.
+    /// The trader's totals, excluding exercises and withdrawn announcements.
     pub history: History,
-    /// Its newest inspections, newest first.
+    /// The trader's most recent inspections, newest first.
     pub visits: Vec<Visit>,
 }
 
@@ -41,28 +41,29 @@ pub struct Trader {
 pub struct Visit {
     /// The inspection.
     pub inspection: InspectionNo,
-    /// Its container.
+    /// The container number.
     pub container: String,
-    /// When the log first linked a record to it, normally at its announcement.
+    /// When the log first linked a record to the inspection, normally at its announcement.
     pub at: Timestamp,
-    /// The trader's roles in it.
+    /// The trader's roles in the inspection.
     pub roles: Vec<PartyRole>,
-    /// Whether the latest examination found something; none without an examination.
+    /// Whether the latest examination found something, or `None` if there was no examination.
     pub found: Option<bool>,
 }
 
 /// A record that the log refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Linked {
-    /// Its commitment.
+    /// The record's commitment.
     pub id: Digest,
-    /// What it holds; none if this store has never had it.
+    /// The record's kind, or `None` if this store has never had its content.
     pub kind: Option<Kind>,
-    /// Its inspections, if it belongs to any.
+    /// The inspections that the record is linked to, if any.
     pub inspections: Vec<InspectionNo>,
 }
 
-/// Records expire if their inspections were closed, or their owner ended, before these times.
+/// Retention cutoffs. A record expires if its inspections were closed, or the rule, hold or list that owns it ended,
+/// before the cutoff.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cutoffs {
     /// For inspections, rules and holds.
@@ -89,7 +90,7 @@ fn id(row: &Row<'_>) -> rusqlite::Result<Digest> {
     row.get(0).map(Digest)
 }
 
-/// A record that is stored and intact.
+/// Reads a record, treating a corrupt record as missing.
 fn stored(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, Error> {
     match read(sql, id) {
         Err(Error::Mismatch(_)) => Ok(None),
@@ -113,9 +114,10 @@ fn linked(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
 }
 
 impl Store {
-    /// The visits of the trader that a party record names, before that record's inspection.
+    /// Returns the history of the trader in the record `party`, as it was before that record's inspection.
     ///
-    /// Only the next 256 visits are subtracted from the totals: a vessel may bring thousands of one trader's containers at once.
+    /// At most 256 subsequent visits are subtracted from the current totals, because a vessel may bring thousands of
+    /// one trader's containers at once.
     pub fn history(&self, party: Digest) -> Result<History, Error> {
         let query = "
             WITH party AS (
@@ -152,7 +154,7 @@ impl Store {
         ids.into_iter().filter_map(|id| stored(sql, id).transpose()).collect()
     }
 
-    /// Those of these inspections whose container is seized, whether or not it has left.
+    /// Returns the subset of `inspections` whose container is seized, whether or not it has left.
     pub fn seized_among(&self, inspections: &BTreeSet<InspectionNo>) -> Result<BTreeSet<InspectionNo>, Error> {
         let (sql, mut seized) = (&mut self.statements(), BTreeSet::new());
         let query = "SELECT inspection FROM visit WHERE inspection = ? AND seized";
@@ -162,7 +164,7 @@ impl Store {
         Ok(seized)
     }
 
-    /// What is known about a hit of the party or container `name` on the list entry `entry`.
+    /// Returns the status of a match between the party or container `name` and the watch-list entry `entry`.
     pub fn known_hit(&self, name: &str, entry: &str, no: InspectionNo) -> Result<KnownHit, Error> {
         let sql = &mut self.statements();
         let Some(trader) = traders::find(sql, name)? else {
@@ -187,14 +189,16 @@ impl Store {
         Ok(KnownHit::New)
     }
 
-    /// Up to `max` traders whose normalised name contains that of `text`, each with up to `visits` of its inspections.
+    /// Returns up to `max` traders whose name contains `text` after both are normalised, each with up to `visits`
+    /// inspections.
     pub fn search(&self, text: &str, max: u32, visits: u32) -> Result<Vec<Trader>, Error> {
         let sql = &mut self.statements();
         let found = traders::search(sql, text, max)?;
         found.into_iter().map(|no| trader(sql, no, visits)).collect()
     }
 
-    /// The other values that declarations give for the party `name`: its numbers, or its names if `name` is a number.
+    /// Returns the aliases that declarations give for the party `name`: its identification numbers, or its names if
+    /// `name` is a number.
     pub fn aliases(&self, name: &str) -> Result<Vec<String>, Error> {
         let sql = &mut self.statements();
         let trader = traders::find(sql, name)?;
@@ -207,14 +211,15 @@ impl Store {
         Ok(aliases)
     }
 
-    /// The records about one name, by id: its party records with their [aliases](Self::aliases) and hits, the notes, photos,
-    /// scanners' records and scanned plates of its inspections, other notes that mention it, and the originals that name it.
+    /// Returns the records that concern `name`, ordered by ID. These are its party records with their
+    /// [aliases](Self::aliases) and hits; the notes, photos, scanner records and scanned plates of its inspections; and
+    /// other notes and original documents that mention it.
     pub fn about(&self, name: &str) -> Result<Vec<Linked>, Error> {
         let sql = &mut self.statements();
         let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
         if let Some(trader) = traders::find(sql, name)? {
             ids.extend(sql.all("SELECT id FROM by_trader WHERE trader = ? AND referenced", [trader], id)?);
-            // Each partner, and the hits on it in the same inspection.
+            // Add each paired record, and its watch-list hits in the same inspection.
             ids.extend(sql.all(
                 "SELECT related.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
                  CROSS JOIN record AS partner ON partner.no = other CROSS JOIN link ON link.record = partner.no
@@ -223,9 +228,11 @@ impl Store {
                 [trader],
                 id,
             )?);
-            // A carrier or contact stands on a whole vessel, whose examinations are not about them.
+            // A carrier or contact is named on every container of a vessel, so those containers' examinations do not
+            // concern them.
             let [carrier, other] = [PartyRole::Carrier, PartyRole::Other].map(|role| Kind::Party(role).code());
-            // A plate that a scanner read is paired with that scan's record. A collector's plate is not, and stays.
+            // A plate read by a scanner is paired with the scan's record. A collector's plate is not, so it is
+            // excluded.
             let plate = Kind::Party(PartyRole::Vehicle).code();
             ids.extend(sql.all(
                 "SELECT id FROM appearance_by_trader AS appearance
@@ -261,7 +268,7 @@ impl Store {
         ids.into_iter().map(|id| linked(sql, id)).collect()
     }
 
-    /// Up to `max` records whose every retention period has passed, and that `may_expire` accepts.
+    /// Returns up to `max` records that are past all of their retention periods and that `may_expire` accepts.
     pub fn expired(
         &self,
         cutoffs: Cutoffs,

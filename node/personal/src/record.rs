@@ -1,4 +1,4 @@
-//! Records: salted content, named by its commitment.
+//! Records: salted content, identified by its commitment.
 
 use std::fmt;
 
@@ -8,15 +8,16 @@ use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
 use crate::error::Error;
 
-/// Random bytes in front of the content. Without them a commitment could be checked against guessed names.
+/// Length of the random salt that precedes the content. Without a salt, guessed names could be checked against a
+/// commitment.
 pub const SALT_BYTES: usize = 16;
-/// The largest content of a record, bytes.
+/// Maximum size of a record's content, in bytes.
 pub const CONTENT_MAX: usize = 128 << 20;
 
-/// What a record holds.
+/// The type of a record's content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A party of a declaration, or a collector: its name, and perhaps its address and country. See [`PartyDetails`].
+    /// The name, and optionally the address and country, of a declaration party or a collector. See [`PartyDetails`].
     Party(PartyRole),
     /// A watch-list hit.
     Hit,
@@ -26,9 +27,9 @@ pub enum Kind {
     Photo,
     /// A watch-list file.
     WatchList,
-    /// The original of a document. It has no salt: its id is its SHA-256, which the log has anyway.
+    /// An original document. It is unsalted, because its ID is its SHA-256, which the log already contains.
     Document,
-    /// The names in a document, by which an erasure finds it.
+    /// The names in a document, used to find the document for erasure.
     DocumentNames,
     /// The secret key of the random draw.
     DrawKey,
@@ -72,7 +73,7 @@ const CODES: [(u8, Kind); 26] = [
 ];
 
 impl Kind {
-    /// Its number on disk and between nodes. Those of parties are above 16.
+    /// Returns the numeric code used on disk and between nodes. Party codes are above 16.
     pub fn code(self) -> u8 {
         CODES
             .iter()
@@ -84,25 +85,25 @@ impl Kind {
         if self == Self::Document { 0 } else { SALT_BYTES }
     }
 
-    /// The kind with this number.
+    /// Returns the kind with the given numeric code.
     pub fn of_code(code: u8) -> Option<Self> {
         CODES.iter().find(|(known, _)| *known == code).map(|(_, kind)| *kind)
     }
 }
 
-/// The result of looking for a record.
+/// The result of a record lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Lookup<T = Vec<u8>> {
-    /// It exists.
+    /// The record is stored.
     Found(T),
-    /// It was erased, on request or by a retention period.
+    /// The record was erased, on request or at the end of its retention period.
     Erased,
-    /// It is not available.
+    /// The record is not available.
     Missing,
 }
 
 impl<T> Lookup<T> {
-    /// Converts what was found.
+    /// Applies `convert` to a `Found` value.
     pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Lookup<U> {
         match self {
             Self::Found(found) => Lookup::Found(convert(found)),
@@ -111,7 +112,7 @@ impl<T> Lookup<T> {
         }
     }
 
-    /// What was found, if anything.
+    /// Returns the value if it was found.
     pub fn found(self) -> Option<T> {
         match self {
             Self::Found(found) => Some(found),
@@ -129,7 +130,7 @@ pub struct Record {
     bytes: Vec<u8>,
 }
 
-/// Leaves the content out, so that it cannot reach a log.
+/// Omits the content, so that personal data cannot leak into logs.
 impl fmt::Debug for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Record({:?}, {})", self.kind, self.id)
@@ -137,20 +138,21 @@ impl fmt::Debug for Record {
 }
 
 impl Record {
-    /// A new record. A hit needs [`Self::hit`].
+    /// Creates a record. Use [`Self::hit`] for watch-list hits.
     pub fn new(kind: Kind, salt: [u8; SALT_BYTES], content: &[u8]) -> Self {
         let bytes = [&salt, content].concat();
         let id = Digest::of(&bytes);
         Self { id, kind, bytes }
     }
 
-    /// The original of a document.
+    /// Creates the record of an original document.
     pub fn document(bytes: Vec<u8>) -> Self {
         let (id, kind) = (Digest::of(&bytes), Kind::Document);
         Self { id, kind, bytes }
     }
 
-    /// A hit of the party or container `name` on the list entry `entry`. The commitment covers all three values.
+    /// Creates the record of a match between the party or container `name` and the watch-list entry `entry`. The
+    /// commitment covers `name`, `entry` and `content`.
     pub fn hit(salt: [u8; SALT_BYTES], name: &str, entry: &str, content: &[u8]) -> Self {
         let mut payload = Vec::new();
         name.to_owned().put(&mut payload);
@@ -159,10 +161,10 @@ impl Record {
         Self::new(Kind::Hit, salt, &payload)
     }
 
-    /// A record from a disk or from another node.
+    /// Verifies a record read from disk or received from another node.
     ///
     /// # Errors
-    /// [`Error::Mismatch`] unless `id` is the commitment to `bytes`.
+    /// Fails with [`Error::Mismatch`] if the record is malformed or `id` is not the commitment to `bytes`.
     pub fn verified(id: Digest, kind: u8, bytes: Vec<u8>) -> Result<Self, Error> {
         let kind = Kind::of_code(kind).filter(|kind| bytes.len() >= kind.salt_bytes() && Digest::of(&bytes) == id);
         kind.map(|kind| Self { id, kind, bytes }).ok_or(Error::Mismatch(id))
@@ -173,7 +175,7 @@ impl Record {
         self.id
     }
 
-    /// What it holds.
+    /// Returns the record's kind.
     pub fn kind(&self) -> Kind {
         self.kind
     }
@@ -183,20 +185,20 @@ impl Record {
         &self.bytes
     }
 
-    /// The content that it was made with.
+    /// Returns the content passed to the constructor.
     pub fn content(&self) -> &[u8] {
         self.hit_parts()
             .map_or(&self.bytes[self.kind.salt_bytes()..], |(_, _, content)| content)
     }
 
-    /// [`Self::content`], without a copy.
+    /// Consumes the record and returns its [`Self::content`] without allocating.
     pub fn into_content(mut self) -> Vec<u8> {
         let header = self.bytes.len() - self.content().len();
         self.bytes.drain(..header);
         self.bytes
     }
 
-    /// The name of the party or container that a party record or a hit is about.
+    /// Returns the party or container name of a party record or a hit.
     pub fn subject(&self) -> Option<String> {
         match self.kind {
             Kind::Party(_) => Some(

@@ -1,10 +1,10 @@
-//! Statements from the connection's cache. Preparing takes longer than most of them run.
+//! Runs SQL through the connection's statement cache. Most statements take longer to prepare than to execute.
 
 use rusqlite::{CachedStatement, Connection, OptionalExtension as _, Params, Row};
 
 use crate::error::Error;
 
-/// More than the store has different statements.
+/// Exceeds the number of distinct statements that the store uses.
 pub(crate) const CACHED: usize = 256;
 
 pub(crate) struct Statements<'a> {

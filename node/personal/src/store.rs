@@ -1,4 +1,4 @@
-//! The database: storing, reading and deleting records.
+//! Opens the database, and stores, reads and deletes records.
 
 mod copies;
 mod format;
@@ -18,12 +18,13 @@ use crate::record::{Lookup, Record};
 use crate::statements::Statements;
 use crate::{files, key, mentions, postings, traders};
 
-/// A larger WAL is moved into the database file.
+/// A write that leaves the WAL larger than this triggers a checkpoint.
 const WAL_MAX: u64 = 8 << 20;
-/// Commitments are random, so each lookup reads another page of their index.
+/// The page cache is large because commitments are random, so each lookup reads a different index page.
 const CACHE_KIB: i32 = 16 << 10;
 
-/// A record is stored if it has a cell. Otherwise it is a tombstone if `erased`, and else wanted: the log refers to it.
+/// A record is in one of three states: stored (it has a cell), a tombstone (`erased`), or wanted (the log refers to it,
+/// but its content is missing).
 const SCHEMA: &str = "
     CREATE TABLE state (key BLOB NOT NULL, next_entry INTEGER NOT NULL, linking INTEGER NOT NULL);
     CREATE TABLE record (
@@ -31,30 +32,30 @@ const SCHEMA: &str = "
         referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
     );
     CREATE INDEX record_by_trader ON record (trader, kind) WHERE trader IS NOT NULL;";
-/// The indexes that both formats have.
+/// The indexes common to both formats.
 const RECORD_INDEXES: &str = "
     CREATE INDEX record_by_kind ON record (kind) WHERE trader IS NULL AND cell IS NOT NULL;
     CREATE INDEX unreferenced ON record (no) WHERE referenced = 0 AND erased = 0;
     CREATE INDEX wanted ON record (no) WHERE cell IS NULL AND erased = 0;";
 
-/// One node's replica of the personal data store. Every method blocks, and takes effect wholly or not at all.
+/// One node's replica of the personal data store. Every method is blocking and atomic.
 #[derive(Debug)]
 pub struct Store {
     pub(crate) db: Connection,
-    /// None in memory.
+    /// `None` for an in-memory or read-only store.
     directory: Option<PathBuf>,
-    /// Held by a reader beside the connection that writes.
+    /// The shared directory lock, held by read-only instances.
     _lock: Option<std::fs::File>,
 }
 
 impl Store {
-    /// Opens the store in `directory`, or creates it there with `key`, which must be random, as the key of its pseudonyms.
+    /// Opens or creates the store in `directory`. `key` must be random, and becomes the pseudonym key of a new store.
     pub fn open(directory: &Path, key: [u8; 32]) -> Result<Self, Error> {
         Self::initialize(files::connect(directory)?, Some(directory.to_owned()), key)
     }
 
-    /// Opens the store of a running or stopped node from another process, and writes nothing. None if there is no store. Until it
-    /// is dropped, erasures on that node are not final.
+    /// Opens the store of a running or stopped node read-only, from another process. Returns `None` if there is no
+    /// store. Erasures on that node do not become final until the returned store is dropped.
     pub fn read_only(directory: &Path) -> Result<Option<Self>, Error> {
         let Some((db, lock)) = files::connect_read_only(directory)? else {
             return Ok(None);
@@ -70,7 +71,7 @@ impl Store {
         }
     }
 
-    /// An empty store without files.
+    /// Creates an empty in-memory store.
     pub fn in_memory(key: [u8; 32]) -> Result<Self, Error> {
         Self::initialize(Connection::open_in_memory()?, None, key)
     }
@@ -102,7 +103,7 @@ impl Store {
         format::create_views(&db)?;
         let checksum = db.execute_batch(key::SCHEMA).map_err(Error::from);
         match checksum.and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
-            // A damaged store opens, so that its records can be salvaged. Every use of its key fails.
+            // A damaged store still opens, so that its records can be salvaged. Every use of its key fails.
             Ok(()) | Err(Error::Damaged(_)) => Ok(Self {
                 db,
                 directory,
@@ -116,10 +117,10 @@ impl Store {
         Statements::new(&self.db)
     }
 
-    /// Runs one transaction. Unless it is `synced`, a power loss may undo it, together with every later one.
+    /// Runs `change` in a transaction. Unless `synced` is set, a power loss may undo this and all later transactions.
     ///
-    /// An error undoes the whole transaction, so frequent statements say `OR FAIL`: otherwise SQLite copies each page that they
-    /// change, to be able to undo them alone.
+    /// Any error rolls back the whole transaction, so frequent statements use `OR FAIL`. Otherwise SQLite would copy
+    /// each modified page to a statement journal, to allow rolling back that statement alone.
     pub(crate) fn write(
         &mut self,
         synced: bool,
@@ -146,7 +147,7 @@ impl Store {
         Ok(())
     }
 
-    /// Stores records durably, with one sync. Those that are stored or erased already are skipped.
+    /// Stores records durably, with one sync. Skips records that are already stored or erased.
     pub fn put<'a>(&mut self, records: impl IntoIterator<Item = &'a Record>) -> Result<(), Error> {
         self.write(true, |sql| {
             let (mut cells, mut traders) = (cells::Writer::default(), traders::Writer::new(sql));
@@ -181,7 +182,8 @@ impl Store {
         })
     }
 
-    /// Reads a record. One that no longer matches its commitment is dropped, so that it is fetched from another node.
+    /// Reads a record. If the content no longer matches its commitment, it is dropped so that it will be fetched from
+    /// another node.
     pub fn get(&mut self, id: Digest) -> Result<Lookup<Record>, Error> {
         let found = read(&mut self.statements(), id);
         match found {
@@ -196,7 +198,7 @@ impl Store {
         self.statements().all(query, [], |row| row.get(0).map(Digest))
     }
 
-    /// Deletes those of `ids` that are still unreferenced. They get no tombstone, so they can be stored again.
+    /// Deletes the records in `ids` that are still unreferenced. They get no tombstone, so they can be stored again.
     pub fn delete_unreferenced(&mut self, ids: &[Digest]) -> Result<(), Error> {
         self.write(true, |sql| {
             for id in ids {
@@ -211,7 +213,8 @@ impl Store {
         })
     }
 
-    /// Removes from the files every trace of what was erased or deleted. False if a backup is reading them: retry later.
+    /// Checkpoints the WAL, which removes all traces of erased and deleted data from the files. Returns `false` if a
+    /// backup is reading the files; the caller should retry later.
     pub fn checkpoint(&mut self) -> Result<bool, Error> {
         self.directory
             .as_deref()
@@ -219,7 +222,7 @@ impl Store {
     }
 }
 
-/// The number of a record's row.
+/// Returns the row number of a record.
 fn position(sql: &mut Statements<'_>, id: Digest) -> Result<Option<i64>, Error> {
     let query = "SELECT no FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1";
     sql.first(query, [&id.0[..]], |row| row.get(0))

@@ -1,7 +1,8 @@
-//! Traders: one row for each normalised name, which links that name's records.
+//! The `trader` table has one row per normalised name, which groups the records with that name.
 //!
-//! The index holds a pseudonym, 16 bits of a keyed hash of the name. It is that short so that a stale copy in an index page
-//! cannot confirm a guess at an erased name. Names that share a pseudonym are told apart by their cells.
+//! The index stores a pseudonym: 16 bits of a keyed hash of the name. It is deliberately short, so that a stale copy in
+//! an index page cannot confirm a guess at an erased name. Collisions are resolved by comparing the names stored in the
+//! cells.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,8 @@ pub(crate) const SCHEMA: &str = "
     );
     CREATE INDEX trader_by_pseudonym ON trader (pseudonym);";
 
-/// The normalised name, cut to fit a small cell, its pseudonym, and its trader if there is one.
+/// Returns the normalised name (truncated to fit a small cell), its pseudonym, and the trader's row number if one
+/// exists.
 fn identify(sql: &mut Statements<'_>, key: &[u8], name: &str) -> Result<(Vec<u8>, u16, Option<i64>), Error> {
     let mut name = normalize(name).into_bytes();
     name.truncate(SMALL_MAX);
@@ -39,11 +41,12 @@ pub(crate) fn find(sql: &mut Statements<'_>, name: &str) -> Result<Option<i64>, 
     identify(sql, &key, name).map(|(_, _, trader)| trader)
 }
 
-/// Finds and adds traders within one transaction that erases none.
+/// Finds and adds traders within one transaction, which must not erase any trader.
 pub(crate) struct Writer {
-    /// Records without a name can be stored even if it is damaged.
+    /// The pseudonym key. A read error is deferred, so that records without a name can be stored even if the key is
+    /// corrupt.
     key: Result<Vec<u8>, Error>,
-    /// By name as it was given. A manifest repeats its large traders.
+    /// Cache of row numbers by unnormalised name. Large traders appear many times in a manifest.
     seen: BTreeMap<String, i64>,
 }
 
@@ -94,7 +97,8 @@ pub(crate) fn release(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error
     sql.run("DELETE FROM trader WHERE no = ?", [trader])
 }
 
-/// Traders with an inspection whose normalised name contains `text`: an exact match first, then those with the most visits.
+/// Finds the traders whose normalised name contains `text` and that have at least one inspection. An exact match comes
+/// first, then the traders with the most visits.
 pub(crate) fn search(sql: &mut Statements<'_>, text: &str, max: u32) -> Result<Vec<i64>, Error> {
     sql.all(
         "SELECT trader.no FROM trader_totals AS trader CROSS JOIN cell ON cell.no = trader.cell

@@ -1,4 +1,4 @@
-//! The store on real files: erasure down to the bytes, histories, hits, expiry and copies.
+//! Integration tests for the store: byte-level erasure, trader histories, watch-list hits, expiry and backups.
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
@@ -41,7 +41,7 @@ fn link(no: u64, record: &Record) -> [Change; 2] {
     ]
 }
 
-/// Stores a record and links it to inspection `no`, at that time.
+/// Stores a record and links it to inspection `no`, also using `no` as the timestamp.
 fn add(store: &mut Store, no: u64, kind: Kind, content: &str) -> Digest {
     let record = record(kind, (no << 8) + u64::from(kind.code()), content);
     store.put([&record]).unwrap();
@@ -82,7 +82,7 @@ fn no_byte_of_an_erased_record_stays_in_any_file_and_it_never_comes_back() {
 fn erase_in_rounds(upgrade_in_round: Option<u64>) {
     let directory = tempfile::tempdir().unwrap();
     let mut store = Store::open(directory.path(), KEY).unwrap();
-    // Many sizes, in rounds: pages split, and cells are reused.
+    // Use many record sizes over several rounds, to force page splits and cell reuse.
     let mut kept = Vec::new();
     for round in 0..4 {
         if upgrade_in_round == Some(round) {
@@ -167,7 +167,7 @@ fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections(
         ],
     );
     add(&mut store, 4, IMPORTER, "Müller GmbH");
-    // This node learns of the visit and its outcome before it has the record.
+    // The visit and its outcome are applied before the record arrives.
     let late = record(IMPORTER, 5, "muller gmbh");
     apply(
         &mut store,
@@ -192,7 +192,7 @@ fn a_history_counts_earlier_real_visits_in_any_spelling_and_follows_corrections(
     assert_eq!(
         store.history(own).unwrap(),
         history(2, 2, 1),
-        "it is still the declarant there"
+        "the trader is still the declarant of inspection 1"
     );
     apply(&mut store, 9, [Change::Erased(late.id())]);
     assert_eq!(store.history(own).unwrap(), history(1, 1, 0));

@@ -1,9 +1,9 @@
-//! Why the index cannot be read or written.
+//! The search index's error type.
 
 use portcullis_domain::codec::CodecError;
 use rusqlite::ErrorCode;
 
-/// Why the index cannot be read or written.
+/// An error reading or writing the index.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The database was deleted or is corrupt. The next [`crate::Index::open`] starts an empty one.
@@ -12,12 +12,12 @@ pub enum Error {
     /// An entry of the decision log cannot be decoded.
     #[error("entry {entry} of the decision log cannot be decoded: {source}")]
     Entry {
-        /// Its number.
+        /// The entry's position in the log.
         entry: u64,
-        /// What is wrong with it.
+        /// The decoding error.
         source: CodecError,
     },
-    /// Nobody waits for the report any more.
+    /// The caller cancelled the report.
     #[error("the report was cancelled")]
     Cancelled,
     /// The disk is full or failing, or the database is locked. A retry may succeed.
@@ -28,7 +28,7 @@ pub enum Error {
 impl From<rusqlite::Error> for Error {
     fn from(error: rusqlite::Error) -> Self {
         match error.sqlite_error_code() {
-            // Without a code, a column held a value of the wrong type.
+            // An error without an SQLite code means that a column held a value of the wrong type.
             Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) | None => Self::Damaged(error.to_string()),
             Some(_) => Self::Storage(error.to_string()),
         }

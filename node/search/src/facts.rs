@@ -1,4 +1,5 @@
-//! The tables that reports read: a fact row for each inspection, the administrative events, and the tiers of policies in shadow.
+//! Writes the reporting tables: one fact row per inspection, the administrative events, and the tiers proposed by
+//! shadow policies.
 
 use portcullis_domain::codec::{self, Canonical};
 use portcullis_domain::event::{Event, Leaf};
@@ -9,7 +10,7 @@ use rusqlite::Connection;
 
 use crate::error::Error;
 
-/// Keeps what reports need of an entry apart from its inspections.
+/// Stores `leaf` for reporting if it is a shadow comparison or an administrative event.
 pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Result<(), Error> {
     if let Event::ShadowCompared { policy, comparisons } = &leaf.event {
         let mut insert = db.prepare("REPLACE INTO shadow (policy, no, record) VALUES (?, ?, ?)")?;
@@ -28,7 +29,7 @@ pub(crate) fn store_event(db: &Connection, entry: EntryNo, leaf: &Leaf) -> Resul
     Ok(())
 }
 
-/// Writes the fact rows of inspections. An exercise has none.
+/// Writes the fact row of each inspection, or deletes it if the facts are `None`, as they are for an exercise.
 pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, Option<Facts>)>) -> Result<(), Error> {
     let mut replace = db.prepare("REPLACE INTO fact (no, active_ms, record) VALUES (?, ?, ?)")?;
     for (no, facts) in rows {
@@ -40,7 +41,8 @@ pub(crate) fn store(db: &Connection, rows: impl Iterator<Item = (InspectionNo, O
     Ok(())
 }
 
-/// SQLite has no checksums, and SHA-256 would take most of the time of a report. This one, FNV-1a over words, detects damage.
+/// Computes an FNV-1a variant over 64-bit words to detect corruption. SQLite has no checksums, and SHA-256 would
+/// dominate a report's run time.
 fn checksum(bytes: &[u8]) -> [u8; 8] {
     let (words, rest) = bytes.as_chunks::<8>();
     let words = words.iter().map(|word| u64::from_le_bytes(*word));

@@ -1,4 +1,5 @@
-//! The database's life cycle: one writer, any number of readers, and a reset when it is lost.
+//! Manages the database's life cycle: one writer, any number of readers, and a reset if the database is missing or
+//! corrupt.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -18,9 +19,9 @@ const FILE: &str = "inspections.sqlite";
 /// Keeps the WAL index on the heap. As a mapped file it would crash the node when the disk is full or failing.
 const VFS: &str = "unix-excl";
 
-/// `hour` has the first and last inspection announced in each hour, which turns a date range into a range of row ids.
-/// Short prefixes, which match most rows, have posting lists of their own; FTS5 merges those of longer ones in memory for each query.
-/// `fact`, `event` and `shadow` are what reports read.
+/// `hour` stores the first and last inspection announced in each hour, which maps a date range to a range of row IDs.
+/// Short prefixes match most rows, so they have their own posting lists; for longer prefixes, FTS5 merges lists in
+/// memory on each query. `fact`, `event` and `shadow` are the reporting tables.
 const SCHEMA: &str = "
     CREATE TABLE cursor (id INTEGER PRIMARY KEY, entry INTEGER NOT NULL, digest BLOB NOT NULL);
     CREATE TABLE inspection (
@@ -41,13 +42,13 @@ const SCHEMA: &str = "
 pub struct Index {
     directory: PathBuf,
     writer: Mutex<Option<Connection>>,
-    /// Readers share it. It is exclusive while the files are replaced.
+    /// Held shared by readers, and exclusively while the files are replaced.
     files: RwLock<()>,
     damaged: AtomicBool,
 }
 
 impl Index {
-    /// Touches nothing on disk yet.
+    /// Creates a handle without accessing the disk.
     pub fn new(directory: &Path) -> Self {
         Self {
             directory: directory.to_owned(),
@@ -57,11 +58,11 @@ impl Index {
         }
     }
 
-    /// Opens the database for writing, or reopens it after an error, and returns its cursor. One that is missing, damaged or of
-    /// another format is replaced by an empty one, which has no cursor.
+    /// Opens the database for writing, or reopens it after an error, and returns its cursor. If the database is
+    /// missing, corrupt or in another format, creates an empty one and returns `None`.
     ///
     /// # Errors
-    /// [`Error::Storage`] when the directory cannot be written.
+    /// Fails with [`Error::Storage`] if the directory is not writable.
     pub fn open(&self) -> Result<Option<Cursor>, Error> {
         let mut writer = self.writer();
         let _exclusive = self.files.write().unwrap_or_else(PoisonError::into_inner);
@@ -70,7 +71,7 @@ impl Index {
             Err(Error::Damaged(_)) => (self.create()?, None),
             opened => opened?,
         };
-        // After a power loss the last transactions may be gone, with their cursor.
+        // A power loss may undo the last transactions. That is safe, because the cursor is rolled back with them.
         db.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216;")?;
         self.damaged.store(false, Ordering::Relaxed);
         *writer = Some(db);
@@ -82,10 +83,11 @@ impl Index {
         self.damaged.store(true, Ordering::Relaxed);
     }
 
-    /// Applies consecutive entries of the decision log, all or none. Those that it already holds are ignored.
+    /// Atomically applies consecutive entries of the decision log, skipping those that are already indexed.
     ///
     /// # Errors
-    /// After any, call [`Self::open`] and continue from its cursor.
+    /// Fails if an entry cannot be decoded or written. After any error, call [`Self::open`] and resume from the
+    /// returned cursor.
     pub fn append(&self, entries: &[(u64, impl AsRef<[u8]>)]) -> Result<(), Error> {
         let mut writer = self.writer();
         let db = writer
@@ -97,7 +99,7 @@ impl Index {
     /// Runs queries on one snapshot. Readers and the writer do not wait for each other.
     ///
     /// # Errors
-    /// Those of `read`, and [`Error::Damaged`] if the database is gone.
+    /// Fails if `read` fails, or with [`Error::Damaged`] if the database is missing or was discarded.
     pub fn read<T>(&self, read: impl FnOnce(&Reader<'_>) -> Result<T, Error>) -> Result<T, Error> {
         let _shared = self.files.read().unwrap_or_else(PoisonError::into_inner);
         self.watched(|| {
@@ -107,10 +109,10 @@ impl Index {
         })
     }
 
-    /// Reads every page. A damaged index is discarded.
+    /// Checks the integrity of every page, and discards the index if it is corrupt.
     ///
     /// # Errors
-    /// [`Error::Damaged`] names the first fault.
+    /// Fails with [`Error::Damaged`], which describes the first problem found.
     pub fn check(&self) -> Result<(), Error> {
         self.read(|reader| {
             let found: String = reader.0.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
@@ -122,7 +124,7 @@ impl Index {
         })
     }
 
-    /// Refuses to work on a database that is lost, and remembers damage that `work` finds.
+    /// Runs `work` unless the database is missing or discarded. Discards the database if `work` reports corruption.
     fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         let result = self.intact().and_then(|()| work());
         if matches!(result, Err(Error::Damaged(_))) {
@@ -154,7 +156,7 @@ impl Index {
 
     fn create(&self) -> Result<Connection, Error> {
         std::fs::create_dir_all(&self.directory)?;
-        // Not the directory itself, which may be a mount point or a link to another disk.
+        // Remove only the files, because the directory may be a mount point or a symlink to another disk.
         for suffix in ["", "-wal", "-journal"] {
             match std::fs::remove_file(self.directory.join(format!("{FILE}{suffix}"))) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),

@@ -1,17 +1,18 @@
-//! The search index: one SQLite row for each inspection, open or closed, with a full-text index (FTS5) over all that can be
-//! searched by, and a compact fact row for reports.
+//! The search index for inspections, stored in SQLite. Each inspection, open or closed, has a row, full-text (FTS5)
+//! terms for all searchable fields, and a compact fact row for reports. Start at `Index`.
 //!
-//! It is a projection of the decision log. The rows and the cursor change in one transaction, so the index always holds a prefix of
-//! the log, and one that is deleted, damaged or of another format is rebuilt from entry 0. All calls block.
+//! The index is a projection of the decision log. The rows and the cursor change in one transaction, so it always
+//! reflects a prefix of the log. If it is deleted, corrupt or in another format, it is rebuilt from entry 0. All calls
+//! block.
 //!
-//! | module | job |
+//! | module | purpose |
 //! |---|---|
 //! | `index` | the database's life cycle: open, reset, connections |
-//! | `write` | log entries to rows |
+//! | `write` | applies log entries |
 //! | `read` | queries |
-//! | `facts`, `source` | writing and reading the tables of reports |
-//! | `record` | an inspection as bytes |
-//! | `terms` | inspections and queries as full-text terms |
+//! | `facts`, `source` | write and read the reporting tables |
+//! | `record` | serialises inspections |
+//! | `terms` | converts inspections and queries to full-text terms |
 
 mod error;
 mod facts;

@@ -1,4 +1,4 @@
-//! Queries. Rows are handed to a visitor one by one, so memory does not grow with the size of a page.
+//! Queries the index. Rows are streamed to a visitor, so memory use does not grow with the page size.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::facts::clamped;
 use crate::write::{self, HOUR_MS};
 use crate::{record, terms};
 
-/// [`Reader::last_concluded`] reads at most so many rows for each one that is wanted, however many are exercises.
+/// Limits the rows that [`Reader::last_concluded`] scans per requested result, in case most of them are exercises.
 const ROWS_PER_WANTED: usize = 10;
 
 /// A consistent snapshot of the index.
@@ -20,26 +20,27 @@ const ROWS_PER_WANTED: usize = 10;
 pub struct Reader<'a>(pub(crate) &'a Connection);
 
 impl Reader<'_> {
-    /// How many entries of the decision log the snapshot reflects.
+    /// Returns the number of decision log entries that the snapshot reflects.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn entries(&self) -> Result<u64, Error> {
         Ok(write::cursor(self.0)?.map_or(0, |cursor| cursor.entry + 1))
     }
 
-    /// Visits matches, newest first, until `visit` returns false. Returns the last one visited if there are more.
+    /// Visits matches, newest first, until `visit` returns `false`. If more matches remain, returns the last visited
+    /// inspection as a pagination cursor.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn search(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
         self.matching(terms::expression(query), query, visit)
     }
 
-    /// Like [`Self::search`], among the inspections of these terminals.
+    /// Like [`Self::search`], but limited to inspections at `terminals`.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn search_at(
         &self,
         terminals: &BTreeSet<TerminalId>,
@@ -52,10 +53,10 @@ impl Reader<'_> {
         }
     }
 
-    /// Like [`Self::search`], among the inspections that have an examination record.
+    /// Like [`Self::search`], but limited to inspections with an examination record.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn examined(
         &self,
         query: &Query,
@@ -64,10 +65,10 @@ impl Reader<'_> {
         self.matching(Some(terms::flagged(terms::EXAMINED, query)), query, visit)
     }
 
-    /// Like [`Self::search`], among the inspections that have an image review with an outcome.
+    /// Like [`Self::search`], but limited to inspections with an image review that has an outcome.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn reviewed(
         &self,
         query: &Query,
@@ -76,16 +77,16 @@ impl Reader<'_> {
         self.matching(Some(terms::flagged(terms::REVIEWED, query)), query, visit)
     }
 
-    /// Like [`Self::search`], among the inspections that have an X-ray image.
+    /// Like [`Self::search`], but limited to inspections with an X-ray image.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn imaged(&self, query: &Query, visit: impl FnMut(Inspection) -> bool) -> Result<Option<InspectionNo>, Error> {
         self.matching(Some(terms::flagged(terms::IMAGED, query)), query, visit)
     }
 
-    /// The half-open range of numbers that has the inspections of a period. Log time can be set back after a wrong clock, so it
-    /// may have others too; each row's own time decides.
+    /// Returns a half-open range of inspection numbers that covers a period. Log time can move back after a clock
+    /// error, so the range may include other inspections, and callers must also filter by each row's timestamp.
     pub(crate) fn bounds(&self, since: Option<Timestamp>, until: Option<Timestamp>) -> Result<(i64, i64), Error> {
         let bounds = "SELECT ifnull(min(first), 0), ifnull(max(last) + 1, 0) FROM hour WHERE hour BETWEEN ? AND ?";
         let hours = [since.map_or(0, |at| at.0), until.map_or(u64::MAX, |at| at.0)].map(|ms| clamped(ms) / HOUR_MS);
@@ -130,10 +131,11 @@ impl Reader<'_> {
         Ok(last.filter(|_| more))
     }
 
-    /// Visits the last `wanted` inspections that have a conclusion, newest first. Exercises among them are visited but not counted.
+    /// Visits the last `limit` inspections that have a conclusion, newest first. Exercises are visited but do not count
+    /// towards `limit`.
     ///
     /// # Errors
-    /// When the database cannot be read.
+    /// Fails if the database cannot be read.
     pub fn last_concluded(&self, wanted: usize, mut visit: impl FnMut(Inspection)) -> Result<(), Error> {
         let most = clamped(wanted.saturating_mul(ROWS_PER_WANTED) as u64);
         let mut count = 0;

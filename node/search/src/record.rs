@@ -1,4 +1,4 @@
-//! An inspection as the bytes of its row.
+//! Serialises an inspection for storage in its row.
 
 use portcullis_domain::codec::{self, Canonical, CodecError, Reader};
 use portcullis_domain::id::Digest;

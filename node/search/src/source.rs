@@ -1,4 +1,4 @@
-//! A snapshot of the index as the source of reports.
+//! Adapts an index snapshot as a data source for reports.
 
 use portcullis_domain::codec::Canonical;
 use portcullis_domain::event::Leaf;
@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::facts::{clamped, decode};
 use crate::read::Reader;
 
-/// A report checks whether it is cancelled after so many rows.
+/// Number of rows that a report scans between cancellation checks.
 const ROWS_PER_CHECK: u64 = 1024;
 
 struct Snapshot<'a> {
@@ -30,10 +30,11 @@ fn column<T: Canonical>(row: &Row<'_>, at: usize) -> Result<T, Error> {
 }
 
 impl Reader<'_> {
-    /// Computes something from the tables of reports.
+    /// Runs `report` against the reporting tables.
     ///
     /// # Errors
-    /// The outer one when the database cannot be read, or once `is_cancelled`; the inner one when `report` refuses its request.
+    /// The outer result is an error if the database cannot be read or `is_cancelled` returns `true`. The inner result
+    /// is an error if `report` rejects its request.
     pub fn report<T>(
         &self,
         is_cancelled: &dyn Fn() -> bool,

@@ -1,5 +1,5 @@
-//! Inspections and queries as full-text terms. Every condition but the date is a term, so that FTS5 answers any combination by
-//! intersecting posting lists, newest first.
+//! Converts inspections and queries to full-text terms. Every condition except the date is a term, so FTS5 can evaluate
+//! any combination by intersecting posting lists, newest first.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::routing::{BillNo, Routing, VesselCall, search_key};
 use portcullis_domain::search::{Disposition, Query, officers, threats};
 
-/// A shorter word matches whole words only: as a prefix it would merge a large part of the index.
+/// Shorter words match whole words only, because a prefix query would have to merge a large part of the index.
 const PREFIX_MIN: usize = 3;
 
 /// The columns of the full-text table for one inspection.
@@ -66,7 +66,7 @@ impl Terms {
     }
 }
 
-// Tags start with a digit, so that prefix queries for words do not run over these terms.
+// Tags start with a digit, so that prefix queries for words do not scan these terms.
 const TRIGRAM: &str = "0c";
 const HS_CODE: &str = "0h";
 const ORIGIN: &str = "0o";
@@ -91,7 +91,7 @@ const FIND: &str = "0f";
 const THREAT: &str = "0x";
 const OFFICER: &str = "0p";
 
-/// The distinct bills, vessels and voyages. The trigrams of a name stay together.
+/// Returns the distinct terms for bills, vessels and voyages. The trigrams of a name stay adjacent, for phrase queries.
 fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<String> {
     let (mut terms, mut names, mut ids) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for routing in routings {
@@ -121,7 +121,8 @@ fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<St
     terms
 }
 
-/// Either side may lack the carrier's code, but two carriers' bills with one number differ.
+/// Returns the query terms for a bill. The query or the indexed bill may lack the carrier code, but bills with
+/// different carrier codes do not match.
 fn bill_terms(bill: &BillNo) -> impl Iterator<Item = String> {
     let whole = bill.spellings().map(|one| key(BILL, one.as_str()));
     whole.chain([key(BILL_STEM, bill.as_str())])
@@ -131,7 +132,8 @@ fn officer_terms(name: &str) -> Vec<String> {
     word_terms(OFFICER, name.trim_start_matches("person/"))
 }
 
-/// The words of a find or a name. They are not in the goods column, which callers without a customs role can search.
+/// Returns a tagged term for each word of a find or a name. These words must stay out of the `goods` column, which
+/// callers without a customs role can search.
 fn word_terms(tag: &str, text: &str) -> Vec<String> {
     let text = segmented(text);
     let words = text.split(|sign: char| !sign.is_alphanumeric());
@@ -151,7 +153,8 @@ fn vessel_id_term(id: &str) -> String {
     key(VESSEL_ID, search_key(id).trim_start_matches("IMO"))
 }
 
-/// The three characters from each position of a name. The last two terms are shorter, so that any short part is a prefix of one.
+/// Returns the trigram at each position of a name. The last two are truncated, so that any one- or two-character
+/// substring is a prefix of some term.
 fn name_grams(name: &str) -> Vec<String> {
     let signs = Vec::from_iter(name.chars().filter(|sign| sign.is_alphanumeric()));
     let gram = |at| VESSEL_NAME.chars().chain(signs[at..].iter().copied().take(3)).collect();
@@ -169,7 +172,7 @@ fn vessel_condition(text: &str) -> String {
     format!("codes:(\"{id}\"{name})")
 }
 
-/// With the name as digits, because the tokenizer would merge `T-1`, `T1` and `t1`.
+/// Encodes the terminal ID as digits, because the tokenizer would conflate `T-1`, `T1` and `t1`.
 fn terminal_term(terminal: &TerminalId) -> String {
     let digits = terminal.as_str().bytes().map(|byte| format!("{byte:03}"));
     std::iter::once(TERMINAL.to_owned()).chain(digits).collect()
@@ -190,7 +193,8 @@ pub(crate) fn flagged(flag: &str, query: &Query) -> String {
     all.join(" AND ")
 }
 
-/// The FTS5 expression of a query; `None` if it has no condition but dates. Users' text appears in quoted strings only.
+/// Builds the FTS5 expression for `query`, or returns `None` if it filters only by date. User input appears only inside
+/// quoted strings.
 pub(crate) fn expression(query: &Query) -> Option<String> {
     let container = (!query.container.is_empty()).then(|| trigrams(&query.container).join(" "));
     let call = (!query.voyage.is_empty()).then(|| VesselCall {
@@ -205,7 +209,7 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
     });
     let officers = query.officer.iter().flat_map(|word| officer_terms(word));
     let finds = finds.chain(officers.map(|term| any([term], "")));
-    // "weapon" finds weapons, but "U-23" is not U-235.
+    // Only words match by prefix: "weapon" matches "weapons", but "U-23" must not match "U-235".
     let is_word = query.threat.len() >= PREFIX_MIN && query.threat.chars().all(char::is_alphabetic);
     let threat = (!query.threat.is_empty()).then(|| key(THREAT, &query.threat));
     let conditions = [
@@ -249,13 +253,14 @@ fn term(tag: &str, value: &str) -> String {
         .collect()
 }
 
-/// As a phrase, the trigrams of a part match the trigrams of the whole.
+/// Returns the trigram terms of `text`. A phrase query over trigrams is a substring search.
 fn trigrams(text: &str) -> Vec<String> {
     let windows = (0..text.len()).filter_map(|at| text.get(at..at + Query::CONTAINER_MIN));
     windows.map(|trigram| term(TRIGRAM, trigram)).collect()
 }
 
-/// Without quotes and control characters, and with each Chinese or Japanese character as a word: these scripts have no spaces.
+/// Replaces quotes and control characters with spaces, and makes each Chinese or Japanese character a separate word,
+/// because these scripts have no spaces.
 fn segmented(text: &str) -> String {
     let mut words = String::with_capacity(text.len());
     for sign in text.chars() {

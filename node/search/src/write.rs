@@ -1,4 +1,4 @@
-//! Applies entries of the decision log to the rows.
+//! Applies decision log entries to the index.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -15,15 +15,15 @@ use crate::{facts, record};
 
 /// The resolution of the table `hour`.
 pub(crate) const HOUR_MS: i64 = 3_600_000;
-/// Changed rows are written out once so many of their bytes are in memory.
+/// Changed rows are flushed once they exceed this size in memory.
 const PENDING_BYTES: usize = 8 << 20;
 
-/// How much of the decision log the index holds.
+/// The index's position in the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Cursor {
     /// The last entry that was applied.
     pub entry: u64,
-    /// SHA-256 of that entry, which tells this log from another.
+    /// SHA-256 of that entry, used to detect that the log has been replaced.
     pub digest: Digest,
 }
 
@@ -61,7 +61,8 @@ pub(crate) fn append(db: &mut Connection, entries: &[(u64, impl AsRef<[u8]>)]) -
     Ok(transaction.commit()?)
 }
 
-/// Changed inspections, each with the terms that are stored for it. In a rebuild, most open and close here and are written once.
+/// Buffers changed inspections, each with its currently indexed terms. During a rebuild, most inspections open and
+/// close while buffered, so they are written only once.
 #[derive(Default)]
 struct Pending {
     rows: BTreeMap<InspectionNo, (Tracked, Option<Terms>)>,

@@ -1,4 +1,4 @@
-//! The index against plain filters over the inspections that the log rebuilds.
+//! Compares the index's results with in-memory filters over inspections rebuilt from the log.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -80,7 +80,7 @@ impl Log {
         (0..).zip(self.0.iter().map(codec::to_bytes)).collect()
     }
 
-    /// Newest first.
+    /// Rebuilds all inspections from the log, newest first.
     fn inspections(&self) -> Vec<Inspection> {
         let about = |no| {
             let leaves = (0..).map(EntryNo).zip(self.0.iter().cloned());
@@ -117,7 +117,7 @@ const WORDS: [&str; 5] = ["tyres", "tyre", "coffee", "cof", "toys"];
 const CODES: [&str; 5] = ["401110", "4011", "40", "090111", "09"];
 const ORIGINS: [&str; 3] = ["CN", "BR", "VN"];
 
-/// 150 inspections that overlap, with amendments, rulings, departures and a clock that is set back.
+/// Builds a log of 150 overlapping inspections, with amendments, rulings, departures and a backward clock jump.
 fn port() -> Log {
     let (mut log, mut below, mut open) = (Log::default(), generator(7), Vec::new());
     for step in 0..150 {
@@ -160,7 +160,7 @@ fn port() -> Log {
     log
 }
 
-/// All pages, seven results each.
+/// Collects all results of `query`, in pages of seven.
 fn found(index: &Index, query: &Query) -> Result<Vec<Inspection>, Error> {
     let (mut query, mut all) = (query.clone(), Vec::new());
     loop {

@@ -1,7 +1,8 @@
 //! Private matching of identifiers between agencies, with the verifiable OPRF of RFC 9497 (ristretto255-SHA512).
 //!
-//! The owner of a list publishes an [`Edition`]: the keyed outputs of its identifiers. A port blinds its own identifiers in a
-//! [`Query`], has the owner evaluate them, and compares the outputs locally. Neither side sees an identifier of the other.
+//! The owner of a list publishes an [`Edition`], which holds the OPRF outputs of the listed identifiers. A port blinds
+//! its own identifiers in a [`Query`], sends them to the owner for evaluation, and compares the outputs locally.
+//! Neither side sees the other's identifiers. Start with these two types.
 //!
 //! | module | side |
 //! |---|---|
@@ -23,9 +24,9 @@ pub use self::port::{Query, VerifiedEdition};
 
 type Suite = voprf::Ristretto255;
 
-/// The most identifiers in one query.
+/// Maximum number of identifiers in one query.
 pub const BATCH_MAX: usize = 1024;
-/// The most identifiers in a shared list.
+/// Maximum number of identifiers in a shared list.
 pub const IDENTIFIERS_MAX: usize = 1 << 20;
 /// The size of a [`Tag`]. One query falsely matches a full list with probability 2^-108.
 pub const TAG_BYTES: usize = 16;
@@ -33,21 +34,21 @@ pub const TAG_BYTES: usize = 16;
 const TAGS_MIN: usize = 1024;
 const ELEMENT_BYTES: usize = 32;
 
-/// The start of an identifier's OPRF output.
+/// The truncated OPRF output of an identifier.
 pub type Tag = [u8; TAG_BYTES];
 
-/// A list under one OPRF key, as the owner sends it.
+/// A list as published by its owner, evaluated under one OPRF key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Edition {
     /// The OPRF public key.
     pub public: [u8; 32],
-    /// The tags with their padding, ascending and concatenated.
+    /// The real and padding tags, sorted and concatenated.
     pub tags: Vec<u8>,
-    /// The Ed25519 signature of both by the share's key.
+    /// The Ed25519 signature over `public` and `tags`, made with the shared list's signing key.
     pub signature: [u8; 64],
 }
 
-/// Why a message or an input is refused.
+/// An invalid protocol message or input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// A query is empty or too large.
@@ -59,7 +60,7 @@ pub enum Error {
     /// A list is too large.
     #[error("a shared list has at most {IDENTIFIERS_MAX} identifiers")]
     ListSize,
-    /// A field has the wrong length, or is no valid group element.
+    /// A field has the wrong length or is not a valid group element.
     #[error("the field `{0}` is malformed")]
     Malformed(&'static str),
     /// An edition is not signed by the pinned key.

@@ -1,4 +1,4 @@
-//! The list owner's side.
+//! The list owner's side of the protocol: derives keys, signs editions and evaluates queries.
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use portcullis_domain::id::Digest;
@@ -9,14 +9,14 @@ use crate::{
     BATCH_MAX, ELEMENT_BYTES, Edition, Error, IDENTIFIERS_MAX, Suite, TAGS_MIN, Tag, elements, signed_message, tag_of,
 };
 
-/// The random secret of a share, from which all its keys are derived.
+/// The random secret from which all keys of a shared list are derived.
 pub struct Secret(pub [u8; 32]);
 
 /// The keys of one edition.
 pub struct EditionKey {
     pub(crate) oprf: VoprfServer<Suite>,
     signing: SigningKey,
-    /// Makes the padding, which must be the same on every node and unpredictable to the partner.
+    /// Seeds the padding tags, which must be the same on every node and unpredictable to the partner.
     padding: [u8; 32],
 }
 
@@ -25,24 +25,24 @@ pub struct EditionKey {
 pub struct Evaluation {
     /// The evaluated elements, concatenated.
     pub elements: Vec<u8>,
-    /// One proof for all of them.
+    /// A batch proof that covers all elements.
     pub proof: Vec<u8>,
 }
 
 impl Secret {
-    /// The key that the partner pins.
+    /// Returns the public signing key, which the partner pins.
     pub fn public(&self) -> [u8; 32] {
         self.signing().verifying_key().to_bytes()
     }
 
-    /// The keys for a version of the list after this many manual rotations.
+    /// Derives the keys for `list_version` after `rotations` manual key rotations.
     ///
     /// # Panics
-    /// If 256 hashes in a row are the zero scalar (RFC 9497, section 3.2.1).
+    /// Panics if 256 consecutive hashes are the zero scalar (RFC 9497, section 3.2.1).
     pub fn edition_key(&self, list_version: Digest, rotations: u32) -> EditionKey {
         let info = [&list_version.0[..], &rotations.to_be_bytes()].concat();
         EditionKey {
-            oprf: VoprfServer::new_from_seed(&self.derive(b"oprf", &[]), &info).expect("a seed derives a key"),
+            oprf: VoprfServer::new_from_seed(&self.derive(b"oprf", &[]), &info).expect("key derivation from a seed should succeed"),
             signing: self.signing(),
             padding: self.derive(b"fill", &info),
         }
@@ -58,7 +58,7 @@ impl Secret {
 }
 
 impl EditionKey {
-    /// The OPRF public key, which names the edition.
+    /// Returns the OPRF public key, which identifies the edition.
     pub fn public(&self) -> [u8; 32] {
         Suite::serialize_elem(self.oprf.get_public_key()).into()
     }
@@ -66,7 +66,7 @@ impl EditionKey {
     /// The tag of a listed identifier.
     ///
     /// # Errors
-    /// [`Error::Identifier`].
+    /// Fails with [`Error::Identifier`] if the identifier's length is invalid.
     pub fn tag(&self, identifier: &[u8]) -> Result<Tag, Error> {
         let output = self.oprf.evaluate(identifier).map_err(|_| Error::Identifier)?;
         Ok(tag_of(&output))
@@ -75,7 +75,7 @@ impl EditionKey {
     /// Pads, sorts and signs the tags of a list.
     ///
     /// # Errors
-    /// [`Error::ListSize`].
+    /// Fails with [`Error::ListSize`] if there are too many distinct tags.
     pub fn publish(&self, mut tags: Vec<Tag>) -> Result<Edition, Error> {
         tags.sort_unstable();
         tags.dedup();
@@ -98,7 +98,8 @@ impl EditionKey {
     /// Evaluates concatenated blinded elements.
     ///
     /// # Errors
-    /// [`Error::BatchSize`] or [`Error::Malformed`].
+    /// Fails with [`Error::BatchSize`] if the query is empty or too large, or with [`Error::Malformed`] if an element
+    /// is invalid.
     pub fn evaluate(&self, blinded: &[u8]) -> Result<Evaluation, Error> {
         self.evaluate_with(blinded, &mut OsRng)
     }
@@ -117,10 +118,10 @@ impl EditionKey {
         })
     }
 
-    /// The number of identifiers in a query that [`Self::evaluate`] accepts.
+    /// Validates a query for [`Self::evaluate`] and returns its number of identifiers.
     ///
     /// # Errors
-    /// As [`Self::evaluate`].
+    /// Fails in the same cases as [`Self::evaluate`].
     pub fn count(blinded: &[u8]) -> Result<u32, Error> {
         u32::try_from(parse(blinded)?.len()).map_err(|_| Error::BatchSize)
     }

@@ -1,4 +1,4 @@
-//! The querying port's side.
+//! The querying port's side of the protocol: verifies editions, blinds identifiers and finds the hits.
 
 use ed25519_dalek::{Signature, VerifyingKey};
 use rand_core_06::{CryptoRng, OsRng, RngCore};
@@ -10,11 +10,12 @@ use crate::{BATCH_MAX, ELEMENT_BYTES, Error, Suite, TAG_BYTES, Tag, elements, si
 pub struct VerifiedEdition {
     public: [u8; 32],
     key: <Suite as Group>::Elem,
-    /// Ascending.
+    /// Sorted in ascending order.
     tags: Vec<Tag>,
 }
 
-/// Blinded identifiers, and what it takes to read the response. Each query has new blinds, so the owner cannot link two.
+/// Blinded identifiers, and the state needed to unblind the response. Each query uses fresh blinds, so the owner cannot
+/// link queries.
 pub struct Query {
     identifiers: Vec<Vec<u8>>,
     clients: Vec<VoprfClient<Suite>>,
@@ -25,7 +26,8 @@ impl VerifiedEdition {
     /// Checks the fields of an [`Edition`](crate::Edition).
     ///
     /// # Errors
-    /// [`Error::Signature`] or [`Error::Malformed`].
+    /// Fails with [`Error::Signature`] if `pinned` did not sign the edition, or with [`Error::Malformed`] if a field is
+    /// invalid.
     pub fn new(pinned: &[u8; 32], public: &[u8], tags: &[u8], signature: &[u8]) -> Result<Self, Error> {
         let public: [u8; 32] = public.try_into().map_err(|_| Error::Malformed("edition"))?;
         let signature = Signature::from_slice(signature).map_err(|_| Error::Malformed("signature"))?;
@@ -43,7 +45,7 @@ impl VerifiedEdition {
         }
     }
 
-    /// The OPRF public key, which names the edition.
+    /// Returns the OPRF public key, which identifies the edition.
     pub fn public(&self) -> [u8; 32] {
         self.public
     }
@@ -53,7 +55,8 @@ impl Query {
     /// Blinds normalised identifiers.
     ///
     /// # Errors
-    /// [`Error::BatchSize`] or [`Error::Identifier`].
+    /// Fails with [`Error::BatchSize`] if the batch is empty or too large, or with [`Error::Identifier`] if an
+    /// identifier's length is invalid.
     pub fn new(identifiers: &[impl AsRef<[u8]>]) -> Result<Self, Error> {
         Self::with_rng(identifiers, &mut OsRng)
     }
@@ -79,15 +82,15 @@ impl Query {
         })
     }
 
-    /// The message for the owner.
+    /// Returns the blinded elements to send to the owner.
     pub fn blinded(&self) -> &[u8] {
         &self.blinded
     }
 
-    /// Verifies the response, and says for each identifier whether it is listed.
+    /// Verifies the response, and returns whether each identifier is listed.
     ///
     /// # Errors
-    /// [`Error::Proof`] or [`Error::Malformed`]. No identifier has a result then.
+    /// Fails with [`Error::Proof`] or [`Error::Malformed`] if the response is invalid. There are no partial results.
     pub fn finish(&self, edition: &VerifiedEdition, evaluated: &[u8], proof: &[u8]) -> Result<Vec<bool>, Error> {
         let outputs = self.outputs(edition.key, evaluated, proof)?;
         let listed = |output: &Vec<u8>| edition.tags.binary_search(&tag_of(output)).is_ok();

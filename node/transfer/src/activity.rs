@@ -1,4 +1,4 @@
-//! When a transfer last made progress, and a timeout that counts from then.
+//! Tracks a transfer's progress and provides an idle timeout.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,7 +26,8 @@ pub struct IdleTimeout<F> {
 }
 
 impl Activity {
-    /// Has a [`PacedChannel`](crate::PacedChannel) record the progress of this request and its response here.
+    /// Attaches this tracker to `request`, so that a [`PacedChannel`](crate::PacedChannel) records the progress of the
+    /// request and its response.
     pub fn track<T>(&self, mut request: Request<T>) -> Request<T> {
         request.extensions_mut().insert(self.clone());
         request
@@ -59,7 +60,7 @@ impl From<Stalled> for Status {
 }
 
 impl<F> IdleTimeout<F> {
-    /// Counts from `start` instead of from now.
+    /// Starts the timeout at `start` instead of now.
     #[must_use]
     pub fn since(mut self, start: Instant) -> Self {
         self.timer.as_mut().reset(start + self.limit);
@@ -76,7 +77,7 @@ impl<F: Future> Future for IdleTimeout<F> {
             return Poll::Ready(Ok(output));
         }
         loop {
-            // The future may have used up the task's budget, which must not disable the timer.
+            // The timer must fire even if the future has exhausted the task's cooperative scheduling budget.
             ready!(Pin::new(&mut unconstrained(this.timer.as_mut())).poll(cx));
             match this.activity.latest().map(|latest| latest + this.limit) {
                 Some(deadline) if deadline > this.timer.deadline() => this.timer.as_mut().reset(deadline),

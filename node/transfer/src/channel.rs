@@ -1,4 +1,4 @@
-//! A gRPC channel that paces requests and observes responses.
+//! A gRPC channel that paces uploads and tracks download progress.
 
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -17,12 +17,12 @@ use crate::outgoing::PacedBody;
 /// Well below the two seconds after which a server pings a silent client.
 const DOWNLOAD_PROBE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A channel for calls that may carry much data. Use [`Activity::track`] to follow their progress.
+/// A channel for calls with large payloads. Use [`Activity::track`] to track their progress.
 #[derive(Debug, Clone)]
 pub struct PacedChannel(Channel);
 
 impl PacedChannel {
-    /// Shares the connection of `channel`.
+    /// Wraps `channel`, sharing its connection.
     pub fn new(channel: Channel) -> Self {
         Self(channel)
     }
@@ -67,7 +67,8 @@ fn download(body: Body, channel: Channel, activity: Activity) -> Body {
     })
 }
 
-/// Returns the round-trip time. The connection's keepalive ends the wait for a dead server.
+/// Sends a probe and returns its round-trip time. It needs no timeout, because the connection's keepalive detects a
+/// dead server.
 async fn probe(channel: Channel) -> Option<Duration> {
     let start = Instant::now();
     let request = Request::head("/healthz").body(Body::empty()).ok()?;
@@ -124,7 +125,7 @@ mod tests {
         tokio::spawn(throttle(from_client, to_server));
         tokio::spawn(throttle(from_server, to_client));
         let incoming = stream::iter([io::Result::Ok(server)]).chain(stream::pending());
-        // The settings of 0.5.0.
+        // Use the server settings of release 0.5.0.
         let serving = Server::builder()
             .http2_keepalive_interval(Some(TIMEOUT))
             .http2_keepalive_timeout(Some(TIMEOUT))

@@ -10,7 +10,7 @@ use tonic::body::Body;
 
 use crate::activity::Activity;
 
-/// Less does not count as progress, so that a trickle of bytes cannot keep a request open.
+/// Progress is reported only after this many bytes, so that a slow trickle cannot keep a request open.
 const PROGRESS_BYTES: usize = 4 << 10;
 
 struct Observed<F> {

@@ -1,6 +1,6 @@
-//! Sends a body in slices, as fast as the receiver confirms them.
+//! Sends a body in slices, as fast as the receiver acknowledges them.
 //!
-//! The window of unconfirmed slices grows until they begin to queue, like that of LEDBAT (RFC 6817).
+//! As in LEDBAT (RFC 6817), the window of unacknowledged slices grows until queueing delay appears.
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -14,15 +14,15 @@ use tonic::Status;
 use tonic::body::Body;
 
 const SLICE_BYTES: usize = 32 << 10;
-/// The window, in slices.
+/// Window sizes are in slices.
 const INITIAL_WINDOW: usize = 2;
 const MAX_WINDOW: usize = 64;
 /// How long a slice may queue before the window shrinks.
 const TARGET_DELAY: Duration = Duration::from_millis(200);
-/// That of a satellite link. Anything above it is taken for queueing.
+/// The round-trip time of a satellite link. Any excess is treated as queueing delay.
 const MAX_ROUND_TRIP: Duration = Duration::from_millis(700);
 
-/// Resolves to its round-trip time, or to `None` if it failed.
+/// A probe in flight. Resolves to its round-trip time, or to `None` if it failed.
 pub(crate) type Probe = JoinHandle<Option<Duration>>;
 
 pub(crate) struct PacedBody<F> {
@@ -49,7 +49,8 @@ impl<F: FnMut() -> Probe> PacedBody<F> {
         }
     }
 
-    /// Adapts the window to the probes that have returned. If it is full, the next probe wakes the task.
+    /// Adjusts the window for completed probes, and returns whether another slice may be sent. If not, the task is
+    /// woken when the oldest probe completes.
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool {
         while let Some(Poll::Ready(result)) = self.probes.front_mut().map(|probe| Pin::new(probe).poll(cx)) {
             self.probes.pop_front();
@@ -71,7 +72,7 @@ impl<F: FnMut() -> Probe + Unpin> http_body::Body for PacedBody<F> {
 
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let this = self.get_mut();
-        // Only now has the connection taken the slice that the probe has to follow.
+        // The probe must follow its slice, so send it on the next poll, once the connection has accepted the slice.
         if this.bytes_since_probe == SLICE_BYTES {
             this.bytes_since_probe = 0;
             this.probes.push_back((this.send_probe)());
@@ -87,7 +88,7 @@ impl<F: FnMut() -> Probe + Unpin> http_body::Body for PacedBody<F> {
                 },
                 Poll::Ready(end) => return Poll::Ready(end),
                 Poll::Pending => {
-                    // An unused window says nothing about the link, and would let a later burst flood it.
+                    // Shrink an unused window: it is untested on this link, and would let a later burst flood the link.
                     this.window = this.window.min(2 * this.probes.len() + INITIAL_WINDOW);
                     return Poll::Pending;
                 }
@@ -136,7 +137,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_link_stays_busy_with_a_short_queue() {
-        // 2 Mbit/s, which needs 26 s.
+        // At 2 Mbit/s, the transfer takes at least 26 s.
         let (total, queued) = send(130, 40).await;
         assert!(total < Duration::from_secs(30), "{total:?}");
         assert!(queued < Duration::from_secs(1), "{queued:?}");

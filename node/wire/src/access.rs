@@ -1,4 +1,4 @@
-//! Names, roles and who has them.
+//! Protobuf conversions for identities, roles and grants.
 
 use portcullis_domain::access::{Grant, Name, Role};
 use portcullis_domain::account::account_id;
@@ -10,10 +10,10 @@ use portcullis_proto::v1 as pb;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField, Within as _};
 
-/// Reads a request to give somebody a role.
+/// Decodes a request to grant a role.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_grant_role(request: pb::GrantRoleRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::GrantRole {
@@ -22,10 +22,10 @@ pub fn decode_grant_role(request: pb::GrantRoleRequest) -> Result<ExternalComman
     }))
 }
 
-/// Reads a request to take a role from somebody.
+/// Decodes a request to revoke a role.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_revoke_role(request: pb::RevokeRoleRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::RevokeRole {
@@ -34,16 +34,17 @@ pub fn decode_revoke_role(request: pb::RevokeRoleRequest) -> Result<ExternalComm
     }))
 }
 
-/// Reads a request to bind or unbind an account. `issuer`: that of the answering node, if it has one.
+/// Decodes a request to bind or unbind an account. `issuer` is this node's configured issuer, used if the request gives
+/// none.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_bind_account(
     request: pb::BindAccountRequest,
     issuer: Option<&str>,
 ) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
-    // OpenID Connect Core 2.
+    // The length limit is from OpenID Connect Core, section 2.
     let subject: String = invalid::text("subject", request.subject, 255)?;
     let account = match (subject.as_str(), request.issuer.as_str(), issuer) {
         ("", "", _) => None,
@@ -63,10 +64,10 @@ pub fn decode_bind_account(
     }))
 }
 
-/// Reads an officer's authorization to remove a seized container.
+/// Decodes an officer's authorization to remove a seized container.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_authorize_removal(request: pb::AuthorizeRemovalRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::AuthorizeRemoval {
@@ -88,20 +89,20 @@ fn decode_grant(grant: Option<pb::Grant>) -> Result<Grant, InvalidField> {
     })
 }
 
-/// Reads a name such as `person/ana`.
+/// Parses an identity such as `person/ana`.
 ///
 /// # Errors
-/// Names the field.
+/// Fails with an error for `field` if `name` is malformed.
 pub fn decode_name(field: &str, name: &str) -> Result<Name, InvalidField> {
     invalid::parse(field, name)
 }
 
-/// The role of the domain; `None` for none that it knows.
+/// Decodes a role. Returns `None` if it is unspecified.
 pub fn decode_role(role: pb::Role) -> Option<Role> {
     Role::ALL.iter().copied().find(|known| encode_role(*known) == role)
 }
 
-/// The role of the contract.
+/// Encodes a role.
 pub fn encode_role(role: Role) -> pb::Role {
     match role {
         Role::Viewer => pb::Role::Viewer,
@@ -124,7 +125,7 @@ pub fn encode_role(role: Role) -> pb::Role {
     }
 }
 
-/// Writes a role that somebody has.
+/// Encodes a role grant.
 pub fn encode_grant(grant: &Grant) -> pb::Grant {
     pb::Grant {
         name: grant.name.to_string(),
@@ -133,7 +134,7 @@ pub fn encode_grant(grant: &Grant) -> pb::Grant {
     }
 }
 
-/// The same with since when and through whom.
+/// Encodes a role grant with its grantor, time and reason.
 pub fn encode_grant_record(grant: &Grant, since: &Activation) -> pb::GrantRecord {
     pb::GrantRecord {
         grant: Some(encode_grant(grant)),
@@ -166,7 +167,7 @@ mod tests {
         for role in Role::ALL {
             let command = asked("person/ana", encode_role(*role), "T1").unwrap();
             let ExternalBody::GrantRole { grant, .. } = command.body else {
-                panic!("a grant")
+                panic!("expected a grant")
             };
             assert_eq!((grant.role, encode_grant(&grant).terminal), (*role, "T1".to_owned()));
         }

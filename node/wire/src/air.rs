@@ -1,4 +1,4 @@
-//! Container air: readings in their units, officers' measurements, and the assessment.
+//! Protobuf conversions for container air measurements and their assessment, including unit conversion.
 
 use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, GasResult, Measurement};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
@@ -15,16 +15,17 @@ use crate::vocabulary::encode_family;
 
 /// Litres of an ideal gas per mole at 25 °C and 101.325 kPa.
 const MOLAR_VOLUME: f64 = 24.45;
-/// A spectrometer's fit scatters around zero. It is faulty if it reads more than so many detection limits below.
+/// A spectrometer's fit scatters around zero, so negative readings within this many detection limits count as zero.
+/// Lower readings indicate a fault.
 const NEGATIVE_NOISE: f64 = 3.0;
-/// Percent of the lower explosive limit, without the percent sign, as meters abbreviate it.
+/// The abbreviations that gas meters use for the lower explosive limit (LEL), without the percent sign.
 const LEL_UNITS: [&str; 4] = ["lel", "lfl", "ueg", "lie"];
 /// Labels of a meter's flammability channel, including its calibration gases. Toxic gases are left out: 1 %LEL is far above
 /// their exposure limits.
 const FLAMMABLE_NAMES: &str = "flammability flammable flammables flammable_gas flammable_gases combustible combustibles \
     combustible_gas comb ex methane ch4 propane c3h8 butane c4h10 pentane c5h12 hydrogen h2";
 
-/// Returns the gas that a reading is kept under, and the factor that converts it to the unit of that gas.
+/// Returns the gas under which a reading is stored, and the factor that converts `unit` to that gas's unit.
 fn resolve(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField> {
     let refuse = |why: &str| Err(InvalidField::new("unit", format!("{gas}: {why}")));
     let is_named_lel = LEL_UNITS.contains(&gas.as_str());
@@ -90,10 +91,10 @@ pub(crate) fn decode_gases(gases: Vec<pb::GasReading>) -> Result<Vec<GasReading>
     Ok(gases)
 }
 
-/// Reads an officer's measurement.
+/// Decodes an officer's air measurement.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Fails on the first invalid field.
 pub fn decode_record_air(request: pb::RecordAirRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let inspection = InspectionNo(invalid::positive("inspection", request.inspection)?);

@@ -1,4 +1,4 @@
-//! Alarms, and what people say about them.
+//! Protobuf conversions for alarms, and for requests to acknowledge or shelve them.
 
 use portcullis_domain::alarm::{Alarm, AlarmKey, Response};
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
@@ -10,10 +10,10 @@ use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Reads that somebody has seen to an alarm.
+/// Decodes a request to acknowledge an alarm.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path within the request. Whether there is such an alarm is the ledger's to say.
+/// Fails with the path of the first invalid field. The ledger checks whether the alarm exists.
 pub fn decode_acknowledge_alarm(request: pb::AcknowledgeAlarmRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::AcknowledgeAlarm {
@@ -22,10 +22,10 @@ pub fn decode_acknowledge_alarm(request: pb::AcknowledgeAlarmRequest) -> Result<
     }))
 }
 
-/// Reads that an alarm is to be out of sight.
+/// Decodes a request to shelve an alarm, which hides it until a given time.
 ///
 /// # Errors
-/// As above.
+/// Fails with the path of the first invalid field. The ledger checks whether the alarm exists.
 pub fn decode_shelve_alarm(request: pb::ShelveAlarmRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::ShelveAlarm {
@@ -35,7 +35,7 @@ pub fn decode_shelve_alarm(request: pb::ShelveAlarmRequest) -> Result<ExternalCo
     }))
 }
 
-/// Writes the alarms of a ledger, by name.
+/// Encodes the ledger's alarms, ordered by name.
 pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) -> Vec<pb::Alarm> {
     let now = ledger.now();
     let wanted = ledger
@@ -47,7 +47,7 @@ pub fn encode_alarms(ledger: &Ledger, with_shelved: bool, audience: Audience) ->
         .collect()
 }
 
-/// Writes one alarm as it is `now`.
+/// Encodes an alarm's state at time `now`.
 pub fn encode_alarm(key: &AlarmKey, alarm: &Alarm, now: Timestamp, audience: Audience) -> pb::Alarm {
     let withheld = audience != Audience::Customs && is_confidential_alarm(key);
     let text = |text: &str| if withheld { WITHHELD_TEXT } else { text }.to_owned();

@@ -1,4 +1,4 @@
-//! Announcements and manifests.
+//! Protobuf conversions for announcements and manifests.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{DETAIL_MAX, Exercise, is_exercise};
@@ -14,11 +14,11 @@ use crate::invalid::{self, InvalidField, Within};
 use crate::routing::{decode_routing, encode_routing};
 use crate::vocabulary::{decode_finding, encode_finding};
 
-/// Reads an announcement. `salt` is random, from whoever takes it in; each party gets its own salt, made from it, so
-/// that equal names do not show as equal hashes.
+/// Decodes an announcement. The caller supplies a random `salt`, from which each party's salt is derived, so that equal
+/// names have different hashes.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path from the announcement: `manifest.goods[3].origin`.
+/// Fails with the path of the first invalid field relative to the announcement, such as `manifest.goods[3].origin`.
 pub fn decode_announcement(announcement: pb::Announcement, salt: &[u8; 16]) -> Result<Announcement, InvalidField> {
     let time = |field: &str, ms: Option<u64>| ms.map(|ms| invalid::time(field, ms)).transpose();
     let (ready_at, due_at) = (
@@ -58,12 +58,12 @@ pub(crate) fn decode_priority(priority: u32) -> Result<u8, InvalidField> {
     u8::try_from(priority).map_err(|_| InvalidField::new("priority", format!("{priority} is above 255")))
 }
 
-/// Writes an announcement as a client sends it, names in the clear.
+/// Encodes an announcement for a client to send, with party names in clear text.
 pub fn encode_announcement(announcement: &Announcement) -> pb::Announcement {
     announcement_with(announcement, true)
 }
 
-/// Writes an announcement as everybody may see it, names sealed.
+/// Encodes an announcement with party names sealed, so that it is safe to show to any reader.
 pub(crate) fn encode_sealed_announcement(announcement: &Announcement) -> pb::Announcement {
     announcement_with(announcement, false)
 }
@@ -103,10 +103,10 @@ pub(crate) fn encode_exercise(exercise: Exercise) -> pb::Exercise {
     }
 }
 
-/// Reads a container's id out of the field named.
+/// Parses a container number.
 ///
 /// # Errors
-/// When it is empty, too long or has characters that no id has.
+/// Fails with an error for `field` if `text` is empty, is too long or contains invalid characters.
 pub fn decode_equipment(field: &str, text: &str) -> Result<EquipmentId, InvalidField> {
     invalid::parse(field, text)
 }
@@ -132,7 +132,7 @@ pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result
     })
 }
 
-/// Writes a manifest as a client sends it, names in the clear.
+/// Encodes a manifest for a client to send, with party names in clear text.
 pub fn encode_declaration(manifest: &Manifest) -> pb::Manifest {
     let (mut sent, details) = (encode_manifest(manifest, true), &manifest.routing.details);
     if !details.references.is_empty() || !details.vessels.is_empty() {
@@ -143,7 +143,7 @@ pub fn encode_declaration(manifest: &Manifest) -> pb::Manifest {
     sent
 }
 
-/// Writes a manifest. Names are sealed unless `open` says that the reader is the one who may see them.
+/// Encodes a manifest. Party names are sealed unless `reveal_names` is set.
 pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
     pb::Manifest {
         document: manifest.document.as_ref().map(encode_document),
@@ -255,7 +255,7 @@ fn decode_role(value: i32) -> Result<PartyRole, InvalidField> {
     })
 }
 
-/// Writes the role of a party.
+/// Encodes a party's role.
 pub fn encode_role(role: PartyRole) -> pb::PartyRole {
     match role {
         PartyRole::Importer => pb::PartyRole::Importer,
@@ -316,7 +316,7 @@ pub(crate) fn encode_party(party: &Party, open: bool) -> pb::Party {
         }
         other => match other.sealed() {
             Personal::Sealed(digest) => Identity::SealedSha256(encode_digest(&digest)),
-            // Sealing gives a sealed value; a name that is not sealed is never shown.
+            // `sealed` never returns `Open`. If it did, emit an empty hash rather than leak the name.
             Personal::Open { .. } => Identity::SealedSha256(Bytes::new()),
         },
     };

@@ -1,4 +1,4 @@
-//! Requests that wait for a second officer.
+//! Decodes references to requests that await four-eyes approval.
 
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::id::InspectionNo;
@@ -10,10 +10,10 @@ use crate::invalid::{self, InvalidField};
 use crate::reconciliation::decode_cause;
 use crate::stop::decode_stop_key;
 
-/// Reads which request is rejected.
+/// Decodes the key of the pending request to reject.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Fails if a field is missing or invalid.
 pub fn decode_request_key(request: Option<Request>) -> Result<RequestKey, InvalidField> {
     let approval = match request {
         Some(Request::Approval(approval)) => approval,

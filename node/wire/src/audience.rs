@@ -1,29 +1,30 @@
-//! Confidentiality of targeting: how much of each event a caller may know.
+//! Keeps targeting confidential by deciding how much of each event is disclosed to a caller.
 
 use portcullis_domain::access::Role;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::event::{Event, Subjects, events_in};
 use portcullis_domain::inspection::{Inspection, Stage};
 
-/// The filter for every event that decides whether a container may leave, and the kind of such an event if nothing else about it
-/// is disclosed.
+/// As a filter, matches every event that decides whether a container may leave. Also reported as the kind of such an
+/// event when only its clearance is disclosed.
 pub const CLEARANCE_CHANGED: &str = "clearance_changed";
-/// The kind of an event of which only the position and time are disclosed.
+/// The event kind reported when only the log position and time are disclosed.
 pub const WITHHELD: &str = "withheld";
-/// Replaces a confidential text.
+/// The placeholder for confidential text.
 pub(crate) const WITHHELD_TEXT: &str = "withheld: reading this needs a customs role";
 
-/// The reader of a response.
+/// The class of caller that a response is encoded for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Audience {
-    /// Moves containers or runs the cluster: learns where a container has to go and whether it may leave, but not why.
+    /// Callers that move containers or operate the cluster. They see where a container must go and whether it may
+    /// leave, but not why.
     #[default]
     Logistics,
-    /// Has one of [`Audience::CUSTOMS_ROLES`].
+    /// Callers with one of [`Audience::CUSTOMS_ROLES`].
     Customs,
 }
 
-/// How much of an event an audience may know. Only [`Disclosure::Whole`] includes the bytes of the leaf.
+/// How much of an event is disclosed to an audience. Only [`Disclosure::Whole`] includes the bytes of the leaf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disclosure {
     /// Everything.
@@ -34,12 +35,12 @@ pub enum Disclosure {
     PublicFields,
     /// Container and clearance.
     Clearance,
-    /// Only that there is an entry.
+    /// Only the existence of the entry.
     Withheld,
 }
 
 impl Audience {
-    /// The roles that may know why containers are selected.
+    /// The roles that may see why containers are selected.
     pub const CUSTOMS_ROLES: &'static [Role] = &[
         Role::Viewer,
         Role::Officer,
@@ -51,14 +52,16 @@ impl Audience {
         Role::PrivacyOfficer,
     ];
 
-    /// Whether a case's proposed tier or its place in the officers' queue would tell this audience an image analyst's verdict.
+    /// Returns whether a case's proposed tier or its position in the officers' queue would leak an image analyst's
+    /// verdict to this audience.
     pub fn could_infer_verdict(self, case: &Inspection) -> bool {
         self != Self::Customs
             && case.stage == Stage::UnderReview
             && (case.awaits_analyst() || case.image_reviews.iter().any(|review| review.is_adverse()))
     }
 
-    /// How much of an event it may know. The match names every kind, so that a new one does not compile until it is classified.
+    /// Returns how much of `event` this audience may see. The match is exhaustive, so that every new event kind must be
+    /// classified.
     pub fn disclosure(self, event: &Event) -> Disclosure {
         use Event as E;
         let redacted_if = |confidential| {
@@ -233,7 +236,8 @@ impl Audience {
     }
 }
 
-/// Whether the texts of an alarm are for customs alone. Its name is not: operators have to pass it on.
+/// Returns whether an alarm's texts are restricted to customs roles. Its name is never restricted, because operators
+/// must be able to escalate it.
 pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
     matches!(
         alarm,
@@ -250,7 +254,8 @@ pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
     )
 }
 
-/// The kind and subjects of an event as an audience knows them. Responses and filters both use these, so that no filter reveals more.
+/// An event's kind and subjects as disclosed to an audience. Responses and filters both use this, so that a filter
+/// cannot reveal more than a response.
 pub(crate) struct Outline {
     pub(crate) kind: &'static str,
     pub(crate) subjects: Subjects,
@@ -288,7 +293,7 @@ mod tests {
         };
         let shown = encode_entry(audience, EntryNo(3), &leaf.bytes(), &leaf);
         if audience == Audience::Logistics {
-            assert_eq!(shown.event, Some(encode_event(EntryNo(3), &leaf)), "the default");
+            assert_eq!(shown.event, Some(encode_event(EntryNo(3), &leaf)), "default audience");
         }
         shown
     }

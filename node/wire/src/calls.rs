@@ -1,4 +1,4 @@
-//! Vessel calls with their containers.
+//! Filters, paginates and encodes vessel calls and their containers.
 
 use portcullis_domain::calls::{Call, CallContainer, Progress};
 use portcullis_domain::id::{ClusterId, InspectionNo, TerminalId, Timestamp};
@@ -18,19 +18,19 @@ use crate::watch::Unusable;
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-/// Which calls a request wants.
+/// A filter for vessel calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallFilter {
     vessel: String,
-    /// Only this terminal.
+    /// If set, limits the results to this terminal.
     pub terminal: Option<TerminalId>,
 }
 
 impl CallFilter {
-    /// Reads the fields `vessel` and `terminal`, which may be empty.
+    /// Decodes the request fields `vessel` and `terminal`, which may be empty.
     ///
     /// # Errors
-    /// Names the invalid field.
+    /// Fails if either field is invalid.
     pub fn decode(vessel: &str, terminal: &str) -> Result<Self, InvalidField> {
         if !vessel.is_empty() && search_key(vessel).is_empty() {
             return Err(InvalidField::new(
@@ -45,7 +45,7 @@ impl CallFilter {
         })
     }
 
-    /// The call with this id, or else those that the text names.
+    /// Returns the call whose ID equals the `vessel` text or, if there is none, all calls that match the text.
     pub fn select(&self, mut calls: Vec<Call>) -> Vec<Call> {
         match calls.iter().position(|call| id(call) == self.vessel) {
             Some(at) => vec![calls.swap_remove(at)],
@@ -54,20 +54,21 @@ impl CallFilter {
     }
 }
 
-/// A valid request for one call.
+/// A validated request for one page of a vessel call's containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CallPage {
-    /// Which call.
+    /// Selects the call.
     pub filter: CallFilter,
-    /// The last inspection of the previous page or, with an order, the number of containers on all previous pages.
+    /// The pagination cursor: the last inspection of the previous page or, if `order_by` is set, the number of
+    /// containers on all previous pages.
     pub after: Option<InspectionNo>,
-    /// The most containers.
+    /// Maximum number of containers on the page.
     pub size: usize,
-    /// What its page tokens are valid for.
+    /// The query conditions that page tokens are bound to.
     pub conditions: Conditions,
-    /// Only containers that are this far.
+    /// If set, selects only containers in this progress state.
     pub progress: Option<pb::CallProgress>,
-    /// Only containers with this search key in their number, goods or bills.
+    /// Selects only containers with this search key in their number, goods or bills.
     pub text: String,
     /// `status`, `container`, `goods`, or empty for the inspection number.
     pub order_by: String,
@@ -108,7 +109,7 @@ impl CallPage {
         (all, start)
     }
 
-    /// The `after` of the page that follows these containers.
+    /// Returns the `after` cursor for the next page, given all containers up to the end of this page.
     pub fn next(&self, listed: &[(CallContainer, &Inspection)]) -> Option<InspectionNo> {
         match self.order_by.is_empty() {
             true => listed.last().map(|(one, _)| one.inspection),
@@ -127,7 +128,7 @@ impl CallPage {
 /// Validates a request for one call.
 ///
 /// # Errors
-/// Names the field, or says what is wrong with the page token.
+/// Fails if a field or the page token is invalid.
 pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) -> Result<CallPage, Unusable> {
     if request.vessel.is_empty() {
         return Err(InvalidField::missing("vessel").into());
@@ -143,7 +144,7 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
         return Err(InvalidField::new("text", "give at least one letter or digit").into());
     }
     let mut conditions = vec!["call".to_owned(), request.vessel.clone(), request.terminal.clone()];
-    // Without these, nodes of older releases accept the token too.
+    // Add the newer conditions only when they are used, so that nodes of older releases accept the token otherwise.
     if progress.is_some() || !text.is_empty() || !request.order_by.is_empty() {
         conditions.extend([request.progress.to_string(), text.clone(), request.order_by.clone()]);
     }
@@ -160,7 +161,7 @@ pub fn decode_call_page(request: &pb::GetVesselCallRequest, cluster: ClusterId) 
     })
 }
 
-/// Tells a call from all others. Calls without a voyage number differ by their day of arrival.
+/// Returns a call's unique ID. Calls without a voyage number are distinguished by their day of arrival.
 fn id(one: &Call) -> String {
     let call = &one.call;
     let voyage = match (call.voyage_key(), call.arrives_at) {
@@ -171,7 +172,7 @@ fn id(one: &Call) -> String {
     format!("{name}.{number}.{voyage}.{}", one.terminal)
 }
 
-/// Writes a call with its counts.
+/// Encodes a call with its container counts.
 pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     let mut summary = pb::VesselCallSummary {
         call: Some(encode_call(&call.call)),
@@ -195,7 +196,7 @@ pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     summary
 }
 
-/// Writes a container of a call with its goods and, if it is held, the reason.
+/// Encodes one of a call's containers with its goods and, if it is held, the reason.
 pub fn encode_row(
     reader: &Reader,
     ledger: &Ledger,
@@ -226,7 +227,7 @@ fn encode_progress(progress: Progress) -> pb::CallProgress {
     }
 }
 
-/// Writes a container of a call, with its inspection as the reader may know it.
+/// Encodes one of a call's containers. `inspection` must already be redacted for the reader.
 pub fn encode_container(container: &CallContainer, inspection: pb::Inspection) -> pb::CallContainer {
     pb::CallContainer {
         goods: String::new(),

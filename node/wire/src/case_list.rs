@@ -1,4 +1,4 @@
-//! Rows of the lists of cases that officers work through.
+//! Encodes the rows of the officers' case lists.
 
 use portcullis_domain::explanation::explain;
 use portcullis_domain::id::Timestamp;
@@ -11,10 +11,9 @@ use crate::audience::Audience;
 use crate::casework::encode_radiation_alarm;
 use crate::inspection::{InspectionView, encode_headline, encode_sum, encode_with_policy};
 
-/// The longest text about the goods, in characters.
 const GOODS_MAX: usize = 60;
 
-/// Writes a case that waits for an officer.
+/// Encodes a case that is waiting for an officer.
 pub fn encode_waiting_case(
     ledger: &Ledger,
     now: Timestamp,

@@ -1,4 +1,4 @@
-//! Notes, image marks and radiation alarms.
+//! Protobuf conversions for notes, image marks, reassignments, safety instructions and radiation alarms.
 
 use portcullis_domain::casework::{ImageMark, NOTE_BYTES_MAX, Note};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
@@ -10,10 +10,10 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_modality};
 
-/// Reads the text and the mark of a note. A blank text is none.
+/// Decodes a note's text and image mark. Blank text becomes `None`.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Fails if the text is too long or the mark is invalid.
 pub fn decode_note(request: &pb::AddNoteRequest) -> Result<(Option<&str>, Option<ImageMark>), InvalidField> {
     let text = request.text.trim();
     if text.len() > NOTE_BYTES_MAX {
@@ -37,10 +37,10 @@ pub(crate) fn decode_mark(mark: &pb::ImageMark) -> Result<ImageMark, InvalidFiel
     })
 }
 
-/// Reads the retraction of a note.
+/// Decodes a request to retract a note.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Fails if the request context is invalid.
 pub fn decode_retract_note(request: pb::RetractNoteRequest) -> Result<ExternalCommand, InvalidField> {
     let command = TargetingCommand::RetractNote {
         inspection: InspectionNo(request.inspection),
@@ -49,10 +49,10 @@ pub fn decode_retract_note(request: pb::RetractNoteRequest) -> Result<ExternalCo
     Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
 }
 
-/// Reads a reassignment.
+/// Decodes a request to reassign an inspection.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Fails on the first invalid field.
 pub fn decode_reassign(request: pb::ReassignInspectionRequest) -> Result<ExternalCommand, InvalidField> {
     let to = request.to.trim();
     let command = TargetingCommand::Reassign {
@@ -62,16 +62,16 @@ pub fn decode_reassign(request: pb::ReassignInspectionRequest) -> Result<Externa
     Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
 }
 
-/// Reads a safety instruction, with line breaks as line feeds.
+/// Decodes a request to set the safety instruction, converting CRLF to LF.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Fails if the request context is invalid.
 pub fn decode_safety_instruction(request: pb::SetSafetyInstructionRequest) -> Result<ExternalCommand, InvalidField> {
     let command = TargetingCommand::SetSafetyInstruction(request.text.trim().replace("\r\n", "\n"));
     Ok(decode_context(request.context)?.command(ExternalBody::Targeting(command)))
 }
 
-/// Writes a note with its text from the personal data store.
+/// Encodes a note. `text` comes from the personal data store.
 pub fn encode_note(note: &Note, text: String) -> pb::CaseNote {
     pb::CaseNote {
         entry: note.entry.0,
@@ -93,7 +93,7 @@ pub(crate) fn encode_mark(mark: ImageMark) -> pb::ImageMark {
     }
 }
 
-/// Writes a radiation alarm.
+/// Encodes a radiation alarm.
 pub fn encode_radiation_alarm(alarm: RadiationAlarm) -> pb::RadiationAlarm {
     pb::RadiationAlarm {
         nuclides: alarm.nuclides,

@@ -1,4 +1,4 @@
-//! Nodes and placements as operators see them.
+//! Encodes nodes and actor placements for the cluster status.
 
 use portcullis_domain::id::NodeId;
 use portcullis_domain::placement::{ActorKey, NodeRecord, Placement};
@@ -9,13 +9,13 @@ use crate::announcement::encode_digest;
 use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag, encode_store_faults};
 use crate::vocabulary::encode_actor_key;
 
-/// What people are told where too few nodes answer to decide anything.
+/// Returns the message shown to users when too few nodes respond to form a quorum.
 pub fn no_majority(answering: usize, voters: usize) -> String {
     let answer = if answering == 1 { "answers" } else { "answer" };
-    format!("No majority: {answering} of {voters} nodes {answer}")
+    format!("No quorum: {answering} of {voters} nodes {answer}")
 }
 
-/// Writes where an actor runs.
+/// Encodes an actor's placement.
 pub fn encode_placement(key: &ActorKey, placement: &Placement) -> pb::ActorPlacement {
     pb::ActorPlacement {
         key: Some(encode_actor_key(key)),
@@ -27,7 +27,7 @@ pub fn encode_placement(key: &ActorKey, placement: &Placement) -> pb::ActorPlace
     }
 }
 
-/// Writes a policy's name and digest.
+/// Encodes a policy's name and digest.
 pub fn encode_policy_name(policy: &Policy) -> pb::PolicyName {
     pb::PolicyName {
         name: policy.name.clone(),
@@ -35,7 +35,7 @@ pub fn encode_policy_name(policy: &Policy) -> pb::PolicyName {
     }
 }
 
-/// Writes the replication lag of a standby.
+/// Encodes the replication lag of a standby.
 pub fn encode_standby_lag(lag: StandbyLag) -> pb::StandbyLag {
     pb::StandbyLag {
         log_ms: lag.log_ms,
@@ -44,7 +44,7 @@ pub fn encode_standby_lag(lag: StandbyLag) -> pb::StandbyLag {
     }
 }
 
-/// Writes what a node carries.
+/// Encodes a node's load and resource usage.
 pub fn encode_node_load(load: &NodeLoad) -> pb::NodeLoad {
     let NodeLoad {
         actors,
@@ -63,10 +63,10 @@ pub fn encode_node_load(load: &NodeLoad) -> pb::NodeLoad {
     }
 }
 
-/// Writes a node from what the ledger knows and from its last heartbeat, if one has come. Role, vote, age of the heartbeat,
-/// clock and whether it is drained or leaving are the answering node's to fill in.
+/// Encodes a node from its ledger record and its last heartbeat, if any. The caller fills in the role, voter status,
+/// heartbeat age, clock fields, and the `drained` and `leaving` flags.
 pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbeat>) -> pb::Node {
-    // A heartbeat of another process says nothing about this one.
+    // Ignore a heartbeat from a different boot of the node.
     let heartbeat = heartbeat.filter(|heartbeat| heartbeat.boot == record.boot);
     let health = heartbeat.map(|heartbeat| heartbeat.health.clone()).unwrap_or_default();
     pb::Node {

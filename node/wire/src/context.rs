@@ -1,4 +1,4 @@
-//! Who asks for a write.
+//! The request context, which identifies a write and its sender.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Principal, RequestId, SourceId};
@@ -9,16 +9,16 @@ use crate::invalid::{self, InvalidField, Within};
 /// Source, request id and principal of a write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Context {
-    /// Which system sent it.
+    /// The system that sent the request.
     pub source: SourceId,
-    /// What makes it unique for that source.
+    /// The idempotency key, unique per source.
     pub request: RequestId,
-    /// Who acts.
+    /// The person or system on whose behalf the request is made.
     pub principal: Principal,
 }
 
 impl Context {
-    /// The command that asks for `body`.
+    /// Builds a command from this context and `body`.
     pub fn command(self, body: ExternalBody) -> ExternalCommand {
         ExternalCommand {
             source: self.source,
@@ -29,10 +29,11 @@ impl Context {
     }
 }
 
-/// Reads the field `context` of a write.
+/// Decodes the `context` field of a write request.
 ///
 /// # Errors
-/// When it, or a part of it, is missing or not a label; paths start with `context`.
+/// Fails if the context is missing, or if any of its fields is missing or is not a valid label. The error's field path
+/// starts with `context`.
 pub fn decode_context(context: Option<pb::RequestContext>) -> Result<Context, InvalidField> {
     let context = invalid::required("context", context)?;
     let read = || {
@@ -45,7 +46,7 @@ pub fn decode_context(context: Option<pb::RequestContext>) -> Result<Context, In
     read().within("context")
 }
 
-/// Writes the field `context` of a write.
+/// Encodes the `context` field of a write request.
 pub fn encode_context(context: &Context) -> pb::RequestContext {
     pb::RequestContext {
         source: context.source.to_string(),

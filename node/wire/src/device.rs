@@ -1,4 +1,4 @@
-//! What devices and lanes tell each other on an attached stream.
+//! Protobuf conversions for the stream between a device and its lane.
 
 use portcullis_domain::evidence::EVIDENCE_FINDINGS_MAX;
 use portcullis_domain::id::{DeviceId, EntryNo, Epoch, InspectionNo, LaneId, PassNo, SampleNo};
@@ -9,48 +9,48 @@ use crate::invalid::{self, InvalidField, Within};
 use crate::reading::{decode_signed_reading, encode_signed_reading};
 use crate::vocabulary::{decode_ability, decode_finding, encode_ability, encode_device_reason, encode_finding};
 
-/// The most reasons for which readings of one pass can be refused.
+/// Maximum number of distinct refusal reasons in a pass report.
 const REASONS_MAX: usize = 64;
 
-/// Who a device says it is.
+/// The handshake in which a device identifies itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hello {
-    /// The lane it belongs to.
+    /// The device's lane.
     pub lane: LaneId,
-    /// Its id.
+    /// The device's ID.
     pub device: DeviceId,
-    /// Grows with each start of the device.
+    /// The boot ID, which increases each time the device starts.
     pub boot: u64,
-    /// Refuse the device if another node runs the lane, and say which.
+    /// If another node runs the lane, refuse the attachment and report that node.
     pub home_only: bool,
-    /// Say what came of its readings after each pass.
+    /// Requests a report on the device's readings after each pass.
     pub pass_reports: bool,
 }
 
-/// Anything that a device may send.
+/// A frame sent by a device.
 #[derive(Debug, Clone, PartialEq)]
 pub enum DeviceFrame {
-    /// First, and only once.
+    /// The handshake. Sent once, as the first frame.
     Hello(Hello),
-    /// For the lane's actor.
+    /// A message for the lane actor.
     Message(FromDevice),
-    /// Answer to a ping, with its nonce.
+    /// The response to a ping, echoing its nonce.
     Pong(u64),
 }
 
-/// Anything that a device may be sent.
+/// A frame sent to a device.
 #[derive(Debug, Clone, PartialEq)]
 pub enum LaneFrame {
-    /// From the lane's actor.
+    /// A message from the lane actor.
     Message(ToDevice),
-    /// Is the device there? With a nonce.
+    /// A liveness check with a nonce.
     Ping(u64),
 }
 
-/// Reads what a device sent.
+/// Decodes a message from a device.
 ///
 /// # Errors
-/// Names the first field that cannot be, from the message: `reading.signature`.
+/// Fails with the path of the first invalid field, such as `reading.signature`.
 pub fn decode_device_message(message: pb::DeviceMessage) -> Result<DeviceFrame, InvalidField> {
     use pb::device_message::Message;
     Ok(match invalid::required("message", message.message)? {
@@ -75,7 +75,7 @@ pub fn decode_device_message(message: pb::DeviceMessage) -> Result<DeviceFrame, 
     })
 }
 
-/// Writes what a device sends.
+/// Encodes a message from a device.
 pub fn encode_device_message(frame: &DeviceFrame) -> pb::DeviceMessage {
     use pb::device_message::Message;
     let message = match frame {
@@ -99,10 +99,10 @@ pub fn encode_device_message(frame: &DeviceFrame) -> pb::DeviceMessage {
     pb::DeviceMessage { message: Some(message) }
 }
 
-/// Reads what a lane sent.
+/// Decodes a message from a lane.
 ///
 /// # Errors
-/// Names the first field that cannot be, from the message: `barrier.equipment_id`.
+/// Fails with the path of the first invalid field, such as `barrier.equipment_id`.
 pub fn decode_lane_message(message: pb::LaneMessage) -> Result<LaneFrame, InvalidField> {
     use pb::lane_message::Message;
     let message = match invalid::required("message", message.message)? {
@@ -150,7 +150,7 @@ pub fn decode_lane_message(message: pb::LaneMessage) -> Result<LaneFrame, Invali
     Ok(LaneFrame::Message(message))
 }
 
-/// Writes what a lane sends.
+/// Encodes a message from a lane.
 pub fn encode_lane_message(frame: &LaneFrame) -> pb::LaneMessage {
     use pb::lane_message::Message;
     let message = match frame {

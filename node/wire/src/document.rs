@@ -1,4 +1,4 @@
-//! Requests to apply a document, and the result for each container.
+//! Decodes document submissions and builds their per-container results.
 
 use portcullis_domain::codec::Canonical as _;
 use portcullis_domain::command::DocumentCommand;
@@ -18,44 +18,45 @@ use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{encode_finding, encode_stage};
 use crate::write::encode_applied;
 
-/// The largest document, bytes.
+/// Maximum size of a document, in bytes.
 pub const BYTES_MAX: usize = 32 << 20;
-/// The most containers of one document: more than the largest vessel carries, and few enough for one response.
+/// Maximum number of containers in one document. This is more than the largest vessel carries, but still fits in one
+/// response.
 pub const CONTAINERS_MAX: usize = 25_000;
-/// The largest column mapping, bytes.
+/// Maximum size of a column mapping.
 const MAPPING_BYTES_MAX: usize = 64 << 10;
-/// The most bytes of findings and refusal details in one response.
+/// Maximum total size of the findings and refusal details in one response.
 const DETAILS_MAX: usize = 3 << 19;
 
 /// A request to apply a document.
 #[derive(Debug, Clone)]
 pub struct Submission {
-    /// Who asks.
+    /// The request context.
     pub context: Context,
-    /// The file.
+    /// The document's bytes.
     pub content: Bytes,
-    /// Where its containers arrive.
+    /// The terminal at which the containers arrive.
     pub terminal: TerminalId,
-    /// From when on they can be called up.
+    /// The earliest time at which the containers can be called up.
     pub ready_at: Option<Timestamp>,
-    /// When they must leave.
+    /// The time by which the containers must leave.
     pub due_at: Option<Timestamp>,
-    /// 0 is ordinary; higher goes first.
+    /// The scheduling priority. 0 is normal, and higher values go first.
     pub priority: u8,
-    /// They are exercises.
+    /// Whether the containers are exercises.
     pub simulated: bool,
-    /// The only container to apply.
+    /// If set, applies the document to this container only.
     pub only: Option<EquipmentId>,
-    /// Earlier copies of the document do not count.
+    /// Applies the document even if it was submitted before.
     pub reapply: bool,
-    /// The column mapping of a list; empty if there is none.
+    /// The column mapping for a tabular container list, or empty if there is none.
     pub mapping: Bytes,
 }
 
-/// Reads a request, without looking into its document.
+/// Decodes a submission without parsing the document.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Fails on the first invalid field.
 pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submission, InvalidField> {
     let context = decode_context(request.context)?;
     if request.content.is_empty() {
@@ -108,7 +109,8 @@ impl Submission {
         }
     }
 
-    /// What the mapping adds to the request ids of the document's steps: nothing if there is none.
+    /// Returns the text that the column mapping contributes to the request ID of each step. Empty if there is no
+    /// mapping.
     pub fn mapping_tag(&self) -> String {
         match self.mapping.is_empty() {
             true => String::new(),
@@ -117,10 +119,10 @@ impl Submission {
     }
 }
 
-/// Reads the digest of an original.
+/// Decodes the digest of an original document.
 ///
 /// # Errors
-/// Unless it has 32 bytes.
+/// Fails unless `sha256` is 32 bytes long.
 pub fn decode_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
     invalid::digest("sha256", sha256)
 }
@@ -132,14 +134,15 @@ pub fn decline(result: &mut pb::ContainerResult, outcome: Effect, reason: &str, 
     result.refusal = Some(pb::DocumentRefusal { reason, detail });
 }
 
-/// Adds the outcome of a container's command to its result. Commands before `begun` belong to an earlier request.
+/// Records the outcome of a container's command in `result`. A command numbered below `begun` came from an earlier
+/// request, and is marked as a duplicate.
 pub fn record(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo) {
     record_step(result, outcome, begun, false);
 }
 
-/// The same as [`record`], where `declares` says that the command was a `Declare`.
+/// Like [`record`], with `is_declare` set if the command was a `Declare`.
 pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: CommandNo, declares: bool) {
-    // A restow stays skipped. Its log entry would tell the sender of a hold.
+    // A restow is always reported as skipped, because its log entry would reveal a hold to the sender.
     if result.outcome() == Effect::Skipped {
         return;
     }
@@ -200,7 +203,7 @@ pub fn record_step(result: &mut pb::ContainerResult, outcome: &Outcome, begun: C
     }
 }
 
-/// Adds the findings that are not there yet.
+/// Appends the `findings` that are not already in `known`.
 pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
     for finding in findings.iter().map(encode_finding) {
         if !known.contains(&finding) {
@@ -209,7 +212,7 @@ pub fn add_findings(known: &mut Vec<pb::Finding>, findings: &[Finding]) {
     }
 }
 
-/// Counts the results of a response, and drops the details that would make it too large.
+/// Fills in the response's counts, and drops any details that would make it too large.
 pub fn finish(response: &mut pb::SubmitDocumentResponse) {
     let (mut counts, mut bytes) = (pb::DocumentCounts::default(), 0);
     let mut fits = |findings: &[pb::Finding], refusal: Option<&pb::DocumentRefusal>| {

@@ -1,4 +1,4 @@
-//! Drift: what a policy watches, the charts of a cluster, and the request to reset one.
+//! Protobuf conversions for drift monitoring: policy settings, drift charts and chart resets.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::drift::{Chart, ChartKey, Standing, Trend};
@@ -11,11 +11,10 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_any_modality, decode_tier, encode_modality, encode_sensor_kind, encode_tier};
 
-/// Reads a request to reset a chart.
+/// Decodes a request to reset a drift chart.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path within the request. Whether there is such a chart is the ledger's to
-/// say.
+/// Fails with the path of the first invalid field. The ledger checks whether the chart exists.
 pub fn decode_reset_chart(request: pb::ResetChartRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::ResetChart {
@@ -24,10 +23,10 @@ pub fn decode_reset_chart(request: pb::ResetChartRequest) -> Result<ExternalComm
     }))
 }
 
-/// Reads what a policy watches.
+/// Decodes a policy's drift monitoring settings.
 ///
 /// # Errors
-/// Names the first field that cannot be. Whether it makes sense is the ledger's to say.
+/// Fails on the first malformed field. Semantic validation is left to the ledger.
 pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
     Ok(Watch {
         shift_permille: watch.shift_permille,
@@ -61,7 +60,7 @@ pub fn decode_watch(watch: pb::PolicyWatch) -> Result<Watch, InvalidField> {
     })
 }
 
-/// Writes what a policy watches.
+/// Encodes a policy's drift monitoring settings.
 pub fn encode_watch(watch: &Watch) -> pb::PolicyWatch {
     let weight = |one: &WeightReference| pb::PolicyWeightReference {
         modality: encode_modality(one.modality).into(),
@@ -108,7 +107,7 @@ fn encode_share(share: Share) -> pb::DriftShare {
     }
 }
 
-/// Writes which way something went.
+/// Encodes the direction of a drift.
 pub(crate) fn encode_trend(trend: Trend) -> pb::DriftTrend {
     match trend {
         Trend::Rises => pb::DriftTrend::Rises,
@@ -116,7 +115,7 @@ pub(crate) fn encode_trend(trend: Trend) -> pb::DriftTrend {
     }
 }
 
-/// Writes the charts of a ledger, by name.
+/// Encodes the ledger's drift charts, ordered by name.
 pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
     let watch = ledger.policy().and_then(|(_, policy)| policy.watch.as_ref());
     let charts = ledger.charts();
@@ -129,7 +128,8 @@ pub fn encode_charts(ledger: &Ledger) -> Vec<pb::DriftChart> {
         .collect()
 }
 
-/// The lane that has a chart's device. The chart itself has the lane of the last conclusion, which after a rescan is another one.
+/// Returns the lane of a chart's device. The chart's own `lane` is that of the last conclusion, which differs after a
+/// rescan.
 fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
     let ChartKey::Device(device) = key else { return None };
     let mut lanes = ledger.lanes();
@@ -160,7 +160,7 @@ fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: 
     }
 }
 
-/// Writes which charts have an alarm that stands, by name.
+/// Returns the names of the charts with an active drift alarm.
 pub fn encode_adrift(ledger: &Ledger) -> Vec<String> {
     ledger.charts().adrift().iter().map(ToString::to_string).collect()
 }

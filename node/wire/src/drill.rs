@@ -1,4 +1,4 @@
-//! Drills.
+//! Protobuf conversions for drills.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::drill::{Approval, Drill, DrillVerdict, NAME_MAX, PLAN_MAX};
@@ -9,10 +9,10 @@ use portcullis_proto::v1 as pb;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Reads a request to begin a drill.
+/// Decodes a request to begin a drill.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_begin_drill(request: pb::BeginDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::BeginDrill {
@@ -22,10 +22,10 @@ pub fn decode_begin_drill(request: pb::BeginDrillRequest) -> Result<ExternalComm
     }))
 }
 
-/// Reads an approval.
+/// Decodes a request to approve a drill.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_approve_drill(request: pb::ApproveDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::ApproveDrill {
@@ -34,10 +34,10 @@ pub fn decode_approve_drill(request: pb::ApproveDrillRequest) -> Result<External
     }))
 }
 
-/// Reads a request to change what drills take.
+/// Decodes a request that sets whether drills need a second person's approval.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_set_drill_rules(request: pb::SetDrillRulesRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::SetDrillRules {
@@ -46,19 +46,19 @@ pub fn decode_set_drill_rules(request: pb::SetDrillRulesRequest) -> Result<Exter
     }))
 }
 
-/// Reads a request for a sign of life.
+/// Decodes a probe write, with which a drill measures whether and when writes are acknowledged.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails if the request context is invalid.
 pub fn decode_mark_drill(request: pb::MarkDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::MarkDrill { mark: request.mark }))
 }
 
-/// Reads a request to end one.
+/// Decodes a request to end a drill.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Fails on the first invalid field.
 pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let verdict = invalid::known("verdict", request.verdict, |word| match word {
@@ -75,7 +75,7 @@ pub fn decode_end_drill(request: pb::EndDrillRequest) -> Result<ExternalCommand,
     }))
 }
 
-/// Writes what a drill has shown.
+/// Encodes a drill's verdict.
 pub fn encode_verdict(verdict: DrillVerdict) -> pb::DrillVerdict {
     match verdict {
         DrillVerdict::Passed => pb::DrillVerdict::Passed,
@@ -85,7 +85,7 @@ pub fn encode_verdict(verdict: DrillVerdict) -> pb::DrillVerdict {
     }
 }
 
-/// Writes the drill that is under way.
+/// Encodes a running drill.
 pub fn encode_drill(drill: &Drill) -> pb::Drill {
     pb::Drill {
         name: drill.name.clone(),
@@ -96,7 +96,7 @@ pub fn encode_drill(drill: &Drill) -> pb::Drill {
     }
 }
 
-/// Writes an approval that waits for its drill.
+/// Encodes the approval of a drill that has not started yet.
 pub fn encode_approval(approval: &Approval) -> pb::DrillApproval {
     pb::DrillApproval {
         name: approval.name.clone(),

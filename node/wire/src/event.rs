@@ -1,4 +1,4 @@
-//! Events of the decision log as clients see them.
+//! Encodes decision log events for API clients.
 
 mod access;
 mod alarm;
@@ -35,12 +35,12 @@ use crate::audience::{Audience, Disclosure, Outline};
 use crate::json::event_json;
 use crate::vocabulary::encode_actor_key;
 
-/// Writes what every reader of the log may know of a leaf.
+/// Encodes a leaf with only the information that any reader of the log may see.
 pub fn encode_event(entry: EntryNo, leaf: &Leaf) -> pb::Event {
     encode_event_for(Audience::default(), entry, leaf)
 }
 
-/// Writes as much of a leaf as an audience may know.
+/// Encodes a leaf, redacted for `audience`.
 pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::Event {
     let Outline { kind, subjects } = Outline::of(&leaf.event, audience);
     let outline = pb::Event {
@@ -80,10 +80,10 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
     }
 }
 
-/// Converts an event to the message of its kind.
+/// Converts an event to its kind-specific protobuf message.
 ///
-/// Each area of the event table has its own module. Its match ends with `events_outside!` and never with a wildcard, so that an event
-/// without a conversion is a compile error.
+/// Each area of the event table has its own module. Their `match` expressions end with `events_outside!` instead of a
+/// wildcard, so that an event without a conversion is a compile error.
 fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb::event::Details> {
     let event = &leaf.event;
     match event {
@@ -123,7 +123,8 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
     }
 }
 
-/// Writes one entry of the log: its hash, what it says, and its exact bytes if the audience may read all of them.
+/// Encodes a log entry with its hash and event. The raw leaf bytes are included only if `audience` may see the whole
+/// event.
 pub fn encode_entry(audience: Audience, entry: EntryNo, bytes: &[u8], leaf: &Leaf) -> pb::GetEntryResponse {
     let whole = audience.disclosure(&leaf.event) == Disclosure::Whole;
     pb::GetEntryResponse {
@@ -193,7 +194,7 @@ mod tests {
             assert_eq!(
                 field,
                 100 + u32::from(tag),
-                "the number of the details of {}",
+                "details field number of {}",
                 shown.kind
             );
             kinds.push(shown.kind);
@@ -202,10 +203,10 @@ mod tests {
         kinds.dedup();
         let mut listed = EVENT_KINDS.to_vec();
         listed.sort_unstable();
-        assert_eq!(kinds, listed, "what `samples::events` has, and what event.proto has");
+        assert_eq!(kinds, listed, "`samples::events` must cover every kind in event.proto");
     }
 
-    /// The text form is what scripts of ports read. It stands here as it was released.
+    /// Users' scripts parse `detail_json`, so it must match the golden file of released output.
     #[test]
     fn details_as_json_do_not_change() {
         let shown: String = samples::events()

@@ -1,4 +1,4 @@
-//! Examination results, records and outcomes.
+//! Protobuf conversions for examination results, records and outcomes.
 
 use std::collections::BTreeSet;
 
@@ -15,9 +15,9 @@ use crate::invalid::InvalidField;
 use crate::search::encode_outcome;
 use crate::vocabulary::{decode_any_family, encode_custom_family, encode_family};
 
-/// The longest notes, in bytes. All records of an inspection then fit in one response.
+/// Limits the size of notes so that all records of an inspection fit in one response.
 const NOTES_MAX: usize = 64 << 10;
-/// As milliseconds these are times in the early 1970s, as seconds they are today.
+/// Timestamps in this range were probably given in seconds by mistake. As milliseconds, they fall in the early 1970s.
 const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
 
 fn encode_method(method: Method) -> pb::ExaminationMethod {
@@ -30,15 +30,16 @@ fn encode_method(method: Method) -> pb::ExaminationMethod {
     }
 }
 
-/// When the examination took place.
+/// Returns when the examination took place, defaulting to when it was recorded.
 fn examined_at(record: &ExaminationRecord) -> Timestamp {
     record.examination.examined_at.unwrap_or(record.at)
 }
 
-/// Reads an examination and its notes, which the caller has to store. Time, minutes and seal default to those of the `corrected` record.
+/// Decodes an examination, and returns its notes separately for the caller to store. The time, duration and seal
+/// default to those of the `corrected` record.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Fails on the first invalid field.
 pub fn decode_result(
     result: Option<pb::ExaminationResult>,
     corrected: Option<&ExaminationRecord>,
@@ -94,7 +95,7 @@ fn decode_find(find: pb::ExaminationFind) -> Result<Find, InvalidField> {
     })
 }
 
-/// Writes one version of an examination record, with its notes from the personal data store.
+/// Encodes one version of an examination record. `notes` come from the personal data store.
 pub fn encode_record(record: &ExaminationRecord, notes: String) -> pb::ExaminationVersion {
     let examination = &record.examination;
     pb::ExaminationVersion {
@@ -130,7 +131,7 @@ fn encode_find(find: &Find) -> pb::ExaminationFind {
     }
 }
 
-/// Writes an examined inspection as training data. `None` for an exercise, or without an examination.
+/// Encodes an examined inspection as training data. Returns `None` for an exercise or if there was no examination.
 pub fn encode_examination_outcome(case: &Inspection, now: Timestamp) -> Option<pb::ExaminationOutcome> {
     let record = case.targeting.examinations.last().filter(|_| !case.is_simulated())?;
     let selection = case.targeting.selection.as_deref();

@@ -1,9 +1,9 @@
-//! Finds out which process made a connection. On loopback, all have the same address.
+//! Identifies the process that opened a connection. On loopback, the IP address cannot distinguish processes.
 
 use std::path::PathBuf;
 use std::{fs, io};
 
-/// Whether a process has the IPv4 connection between these ports. One that does not run has none.
+/// Returns whether process `pid` owns the IPv4 connection between the given ports, or `false` if it is not running.
 pub(super) fn has_connection(pid: u32, local_port: u16, remote_port: u16) -> io::Result<bool> {
     let Ok(descriptors) = fs::read_dir(format!("/proc/{pid}/fd")) else {
         return Ok(false);

@@ -1,4 +1,4 @@
-//! The simulated port's client of the cluster: calls with timeouts that fail over from node to node.
+//! The simulated port's cluster client, with timeouts and failover between nodes.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use tonic::transport::Channel;
 pub const CALL_WITHIN: Duration = Duration::from_secs(3);
 /// Timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
-/// Attempts of a write on each node.
+/// Write attempts per node.
 const WRITE_ATTEMPTS: usize = 3;
 
 /// The nodes, in failover order.
@@ -39,13 +39,13 @@ impl Nodes {
         self.channels[n % self.channels.len()].1.clone()
     }
 
-    /// The channel to the node at this address, which may have joined since.
+    /// Returns a channel to the node at `address`, creating one if the node joined after this client was built.
     pub fn at(&self, address: &str) -> Channel {
         let known = self.channels.iter().find(|(known, _)| known == address);
         known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
     }
 
-    /// The status of the cluster as the first node that answers sees it.
+    /// Returns the cluster status from the first node that responds.
     pub async fn status(&self) -> Result<pb::GetStatusResponse, Status> {
         self.first(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT).await
     }
@@ -59,7 +59,7 @@ impl Nodes {
         all
     }
 
-    /// The first successful response in `tries` rounds over the nodes, or the last error.
+    /// Tries each node in turn, up to `rounds` times. Returns the first successful response, or the last error.
     async fn first<R: Call>(&self, request: &R, tries: usize, limit: Duration) -> Result<R::Answer, Status> {
         let mut last = Status::unavailable("there are no nodes");
         for (_, channel) in std::iter::repeat_n(&self.channels, tries).flatten() {

@@ -1,4 +1,4 @@
-//! A simulated device: attaches to its lane over gRPC, as a real one would, and signs what it reads.
+//! Simulated devices. Like real devices, they attach to their lane over gRPC and sign their readings.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,14 +26,14 @@ use super::TERMINAL;
 use super::cluster_client::Nodes;
 use super::scene::Scene;
 
-/// Port time that the truck of a container needs which the simulated port did not announce.
+/// Truck travel time, on the port's clock, for a container that the simulated port did not announce.
 const STRANGER_TRAVEL_MS: u64 = 15 * 60 * 1000;
-/// Messages that may wait for the socket.
+/// Maximum number of outgoing messages queued per device.
 const OUTBOX: usize = 64;
-/// How often a detector that floods its lane sends a reading again.
+/// Number of times that a flooding detector repeats each reading.
 const FLOOD: u32 = 50;
 
-/// What all devices of a demo share.
+/// The state shared by all devices of a simulated port.
 pub struct Port {
     /// The visits, with their ground truth.
     pub plan: PortPlan,
@@ -43,20 +43,20 @@ pub struct Port {
     pub clock: PortTime,
     /// The cluster.
     pub nodes: Nodes,
-    /// Barrier orders that were older than one seen before, and so refused.
+    /// Number of barrier orders rejected because a newer order had already been seen.
     pub stale_orders: AtomicU64,
     /// Stops all devices.
     pub stop: CancellationToken,
-    /// Containers that somebody else announced are driven up, too.
+    /// Whether containers announced by other clients also drive up to the lanes.
     strangers: bool,
-    /// The drill that its lanes take part in.
+    /// Set if the lanes take part in a drill.
     scene: Option<Arc<Scene>>,
-    /// Told when a device has said everything about a pass.
+    /// Notified when a device has sent its last message for a pass.
     pub done: Option<mpsc::UnboundedSender<(InspectionNo, Instant)>>,
 }
 
 impl Port {
-    /// A simulated port for so many lanes: what comes to it, what scans it, and how nodes are reached.
+    /// Creates a port with `containers` generated visits. `lanes` gives the number of lanes and their devices.
     pub fn new(
         seed: u64,
         containers: u32,
@@ -66,7 +66,7 @@ impl Port {
         stop: CancellationToken,
     ) -> Self {
         let mut options = PortOptions::for_terminal(TERMINAL).unwrap_or_else(|_| unreachable!("a valid label"));
-        // A little more than the lanes can take, so that they are busy and a queue is there to be scheduled.
+        // Slightly above the lanes' capacity, so that they stay busy and the scheduler has a queue.
         options.arrivals = Arrivals::Poisson { per_hour: lanes.0 * 56 };
         options.starts_at = clock.origin;
         Self {
@@ -75,7 +75,7 @@ impl Port {
         }
     }
 
-    /// The same for what a plan says, and for nothing else.
+    /// Creates a port that simulates only the visits in `plan`.
     pub fn playing(plan: PortPlan, outfit: Outfit, clock: PortClock, nodes: Nodes, stop: CancellationToken) -> Self {
         Self {
             source: ReadingSource::new(plan.seed(), outfit),
@@ -90,7 +90,7 @@ impl Port {
         }
     }
 
-    /// Its X-ray images show this cargo.
+    /// Sets the cargo shown in the X-ray images.
     pub fn with_cargo(self, cargo: Cargo) -> Self {
         Self {
             source: self.source.with_cargo(cargo),
@@ -98,7 +98,7 @@ impl Port {
         }
     }
 
-    /// Its lanes are those of a drill.
+    /// Makes the lanes take part in a drill.
     pub fn in_scene(self, scene: Arc<Scene>) -> Self {
         Self {
             scene: Some(scene),
@@ -106,7 +106,7 @@ impl Port {
         }
     }
 
-    /// Says to `done` when a device has sent its last word about a pass, of which inspection.
+    /// Sends the inspection number and the time to `done` whenever a device has sent its last message for a pass.
     pub fn telling(mut self, done: mpsc::UnboundedSender<(InspectionNo, Instant)>) -> Self {
         self.done = Some(done);
         self
@@ -119,7 +119,7 @@ impl Port {
     }
 }
 
-/// Starts the devices of every lane that containers are called up to.
+/// Starts the devices of every scheduled lane.
 pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, port: &Arc<Port>) {
     for lane in lanes.iter().filter(|lane| lane.scheduled) {
         for spec in &lane.devices {
@@ -141,7 +141,7 @@ pub fn start_devices(lanes: &[LaneSpec], keys: &BTreeMap<DeviceId, SigningKey>, 
     }
 }
 
-/// One device, with what it remembers between attachments.
+/// A simulated device. Its state survives reconnects.
 struct Device {
     lane: LaneId,
     kind: DeviceKind,
@@ -149,12 +149,12 @@ struct Device {
     key: SigningKey,
     port: Arc<Port>,
     barrier: BarrierGuard,
-    /// The container that stands before the lane, as its controller sees it.
+    /// The container at the lane, as seen by the controller.
     standing: Arc<Mutex<Option<EquipmentId>>>,
     measuring: Option<Measuring>,
 }
 
-/// A pass that the device measures.
+/// The pass that a device is currently measuring.
 struct Measuring {
     inspection: InspectionNo,
     pass: PassNo,
@@ -162,10 +162,10 @@ struct Measuring {
 }
 
 impl Device {
-    /// Attaches, and attaches again, until the demo ends.
+    /// Attaches to the lane, and reconnects until the port is stopped.
     async fn run(mut self) {
         let stop = self.port.stop.clone();
-        // Devices of one lane ask different nodes first.
+        // Spread the first connection attempts of a lane's devices across the nodes.
         let mut turn = self.lane.0 as usize + self.author.id().as_str().len();
         while !stop.is_cancelled() {
             let attached = tokio::select! {
@@ -180,7 +180,8 @@ impl Device {
         }
     }
 
-    /// One attachment, until it ends. True if the lane took the device: then the same node is asked again.
+    /// Runs one attachment until it ends. Returns `true` if the lane accepted the device, in which case the caller
+    /// reconnects to the same node.
     async fn attach(&mut self, turn: usize) -> bool {
         let hello = Hello {
             lane: self.lane,
@@ -234,7 +235,7 @@ impl Device {
                     Err(OrderRefusal::Stale { .. }) => {
                         self.port.stale_orders.fetch_add(1, Ordering::Relaxed);
                     }
-                    // The last order comes again with each attachment; its container has left.
+                    // The lane resends its last order on every attachment, even if that container has left.
                     Err(OrderRefusal::NotThere) => {}
                 }
             }
@@ -271,11 +272,11 @@ impl Device {
         }
     }
 
-    /// The truck needs its time from the waiting area to the lane.
+    /// Simulates the truck's drive from the waiting area to the lane, then reports its arrival.
     fn drive_up(&self, equipment: EquipmentId, to_lane: ToLane) {
         let (port, standing) = (self.port.clone(), self.standing.clone());
         let known = port.plan.visit(&equipment).map(portcullis_simulator::Visit::travel_ms);
-        // One that is none of ours may stand before another lane, where somebody replays its pass.
+        // An unplanned container may be at another lane, where another client is replaying its pass.
         let Some(travel_ms) = known.or(port.strangers.then_some(STRANGER_TRAVEL_MS)) else {
             return;
         };
@@ -301,7 +302,7 @@ impl Device {
                 let somebody = SigningKey::from_bytes(&rand::random());
                 Arc::new(Author::new(self.author.id().clone(), self.author.boot(), somebody))
             }
-            // From before it was started.
+            // Use a boot ID from before the device started.
             Some(Wrong::Replaying) => {
                 let before = self.author.boot().saturating_sub(1);
                 Arc::new(Author::new(self.author.id().clone(), before, self.key.clone()))

@@ -10,11 +10,12 @@ use portcullis_simulator::Outfit;
 
 use super::TERMINAL;
 
-/// One lane that looks from above is enough for the second looks of so many others.
+/// Number of regular lanes whose rescans one top-view lane can handle.
 const LANES_TO_ONE_ABOVE: u32 = 3;
 
-/// Lanes with a controller and a sensor of each modality of the outfit, and one spare lane whose radiation portal is left to
-/// recorded passes. Where there is every detector, more lanes look from above at what the others leave doubtful.
+/// Defines `count` lanes, each with a controller and one sensor per modality of `outfit`, plus a spare lane whose
+/// radiation portal is reserved for recorded passes. `Outfit::Full` also adds top-view lanes for rescans. Returns the
+/// lanes and their device keys.
 pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
     let mut keys = BTreeMap::new();
     let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
@@ -35,7 +36,7 @@ pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, 
     Ok((lanes, keys))
 }
 
-/// A lane with a controller and a sensor of each modality of the outfit. Their keys come to the others.
+/// Defines a lane with a controller and one sensor per modality of `outfit`. Adds their signing keys to `keys`.
 pub fn simulated_lane(
     terminal: &str,
     lane: u32,

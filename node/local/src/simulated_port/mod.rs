@@ -7,8 +7,8 @@
 //! | `terminal` | the terminal operating system, which announces containers |
 //! | `parties` | fictional names for importers, declarants and carriers |
 //! | `officer` | records examinations from the ground truth |
-//! | `scene` | synchronises the lanes with the faults of a drill |
-//! | `rpc` | calls with deadlines and failover between nodes |
+//! | `drill_coordinator` | synchronises the lanes with the faults of a drill |
+//! | `cluster_client` | calls with deadlines and failover between nodes |
 //! | `watch` | follows the decision log without gaps |
 
 mod cluster_client;

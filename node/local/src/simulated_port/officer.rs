@@ -1,4 +1,4 @@
-//! The simulated officer, who opens a held container and records what is really in it.
+//! A simulated officer, who examines held containers and records their ground truth.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use tonic::Status;
 use super::cluster_client::CALL_WITHIN;
 use super::device::Port;
 
-/// Records a full examination, retrying at one node after the other. Containers that others announced are left alone.
+/// Records a full examination, retrying on each node in turn. Ignores containers announced by other clients.
 ///
 /// # Errors
-/// When the cluster refuses the record.
+/// Fails if the cluster refuses the record.
 pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -> Result<(), Status> {
     let Some(visit) = port.plan.visit(&equipment) else {
         return Ok(());

@@ -37,7 +37,8 @@ const IMPORTERS: [&str; 5] = [
     "Supplies Oy",
 ];
 
-/// The visit with names in place of its parties' numbers. The same number always gets the same name; `importer` overrides it.
+/// Returns a copy of `visit` with party numbers replaced by names. A number always maps to the same name. `importer`,
+/// if given, overrides the importer's name.
 pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
     let mut manifest = Manifest::clone(&visit.announcement.manifest);
     for party in &mut manifest.parties {

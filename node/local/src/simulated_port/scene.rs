@@ -1,4 +1,4 @@
-//! What a drill and its simulated lanes tell each other: the moment for a fault, and what barriers were told.
+//! Coordinates a drill with its simulated lanes: pauses them for fault injection and records barrier orders.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -9,25 +9,25 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::LaneId;
 use tokio_util::sync::CancellationToken;
 
-/// The simulated lanes of one drill.
+/// The state shared between a drill and its simulated lanes.
 #[derive(Debug, Default)]
 pub struct Scene {
-    /// What a detector of each lane does wrong.
+    /// The fault to inject into one detector of each lane.
     wrong: Option<(Modality, Wrong)>,
     spoiled: AtomicU32,
-    /// The lane that scanned first, once `scanned`.
+    /// The first lane to scan. Set before `scanned` fires.
     lane: OnceLock<LaneId>,
     scanned: CancellationToken,
     awaited: OnceLock<Moment>,
     reached: CancellationToken,
     goes_on: CancellationToken,
-    /// No container comes any more.
+    /// Cancelled when no more containers will arrive.
     pub over: CancellationToken,
     barrier_orders: Mutex<Vec<EquipmentId>>,
 }
 
 impl Scene {
-    /// A scene in which one sensor may be faulty.
+    /// Creates a coordinator, optionally with a fault for the sensors of one modality.
     pub fn new(wrong: Option<(Modality, Wrong)>) -> Self {
         Self {
             wrong,
@@ -35,19 +35,20 @@ impl Scene {
         }
     }
 
-    /// What a detector is to do wrong in the pass that begins now.
+    /// Returns the fault, if any, to inject into a detector's next pass, and counts that pass as faulty.
     pub(super) fn wrong_in_pass(&self, modality: Modality) -> Option<Wrong> {
         let (_, wrong) = self.wrong.filter(|(of, _)| *of == modality)?;
         self.spoiled.fetch_add(1, Ordering::Relaxed);
         Some(wrong)
     }
 
-    /// In how many passes a detector did something wrong.
+    /// Returns the number of passes with an injected detector fault.
     pub fn spoiled(&self) -> u32 {
         self.spoiled.load(Ordering::Relaxed)
     }
 
-    /// Waits for the next such moment, which then lasts until [`Scene::go_on`]. False if it never comes.
+    /// Waits until the simulation next reaches `moment`, and pauses it there until [`DrillCoordinator::resume`].
+    /// Returns `false` if the simulation finishes first.
     pub async fn hold(&self, moment: Moment) -> bool {
         let _ = self.awaited.set(moment);
         self.over.run_until_cancelled(self.reached.cancelled()).await.is_some()
@@ -58,13 +59,14 @@ impl Scene {
         self.goes_on.cancel();
     }
 
-    /// A simulated lane that scans, as soon as there is one.
+    /// Waits for the first lane to scan and returns its ID, or `None` if the simulation finishes first.
     pub async fn lane(&self) -> Option<LaneId> {
         self.over.run_until_cancelled(self.scanned.cancelled()).await?;
         self.lane.get().copied()
     }
 
-    /// Such a moment has come. Returns at once unless a fault waits for it.
+    /// Reports that the simulation has reached `moment`. Returns immediately unless the drill has requested a pause
+    /// there.
     pub async fn reach(&self, moment: Moment) {
         if self.awaited.get() == Some(&moment) {
             self.reached.cancel();
@@ -72,7 +74,7 @@ impl Scene {
         }
     }
 
-    /// A detector of this lane has sent a reading, and has not ended its pass.
+    /// Called after a detector of `lane` sends a reading, while its pass is still open.
     pub(super) async fn scans(&self, lane: LaneId) {
         let first = *self.lane.get_or_init(|| lane);
         self.scanned.cancel();
@@ -88,7 +90,8 @@ impl Scene {
             .push(container);
     }
 
-    /// The containers for which a barrier got an order. Simulated ones must never cause one.
+    /// Returns the containers for which a barrier order was received. A drill's simulated containers must never cause a
+    /// barrier order.
     pub fn barrier_orders(&self) -> Vec<EquipmentId> {
         self.barrier_orders
             .lock()

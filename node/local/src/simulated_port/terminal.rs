@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 
 use super::device::Port;
 
-/// The terminal system of the simulated port: announces each container when it is due, and again until it has an answer.
+/// Announces each container when it is due, retrying until the cluster responds.
 pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) {
     let begin = port.clock.now();
     let at_once = Arc::new(Semaphore::new(16));
@@ -35,7 +35,7 @@ pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) 
     }
 }
 
-/// What the terminal system says about a visit, if the plan starts at `begin`.
+/// Builds the announcement request for `visit`, for a plan that starts at `begin`.
 pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
     pb::AnnounceRequest {
         context: Some(pb::RequestContext {
@@ -49,7 +49,7 @@ pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
     }
 }
 
-/// Announces until there is an answer, at one node after the other.
+/// Sends an announcement, retrying on each node in turn until it is accepted or refused.
 pub async fn announce(port: &Port, request: pb::AnnounceRequest, index: usize) {
     let limit = Duration::from_secs(3);
     let mut turn = index;

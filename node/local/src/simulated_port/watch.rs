@@ -1,4 +1,4 @@
-//! Following the decision log of a demo through whichever node answers, without gaps.
+//! Streams the decision log without gaps, failing over between nodes.
 
 use std::time::Duration;
 
@@ -11,27 +11,26 @@ use tokio_util::sync::CancellationToken;
 
 use super::cluster_client::Nodes;
 
-/// A node sends a bookmark every second; one that is silent for longer is not asked any more.
+/// Nodes send a bookmark every second. A stream that is idle for this long fails over to the next node.
 const SILENCE: Duration = Duration::from_millis(2500);
-/// Events that may wait to be taken in.
 const WAITING: usize = 4096;
 
-/// One event of the decision log, as far as the course needs it.
+/// The fields of a decision log event that are needed to track a simulation's progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Happened {
     /// Position in the log.
     pub entry: u64,
-    /// Port time, milliseconds.
+    /// Time on the port's clock, in milliseconds.
     pub at_ms: u64,
     /// Name of the event.
     pub kind: String,
-    /// Inspections it is about.
+    /// The inspections that the event concerns.
     pub inspections: Vec<u64>,
-    /// The container, where the event names it.
+    /// The container number, or empty if the event has none.
     pub equipment: String,
-    /// The lane, where the event names it.
+    /// The lane, if the event has one.
     pub lane: Option<u32>,
-    /// The lane took the container because it stood before it.
+    /// Whether the lane claimed a container that arrived without a call-up.
     pub claimed: bool,
     /// The tier of a conclusion, or of a selection that needs no lane.
     pub decided: Option<pb::Tier>,
@@ -60,7 +59,7 @@ fn grounds(details: &Details) -> Option<Vec<String>> {
     Some(grounds.map(|ground| ground.kind.clone()).collect())
 }
 
-/// All events from this entry of the log on, in order, each once.
+/// Streams all events from `first_entry` onward, in order and exactly once.
 pub fn follow(nodes: Nodes, first_entry: u64, stop: CancellationToken) -> mpsc::Receiver<Happened> {
     let (events, received) = mpsc::channel(WAITING);
     tokio::spawn(async move {

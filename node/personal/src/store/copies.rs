@@ -1,4 +1,4 @@
-//! The records that the log refers to and the store lacks.
+//! Finds missing and corrupt records, so that they can be fetched from other nodes.
 
 use portcullis_domain::id::Digest;
 use rusqlite::params;
@@ -7,11 +7,12 @@ use super::Store;
 use crate::error::Error;
 use crate::record::Lookup;
 
-/// Records that a scrub lists at a time.
+/// Number of records that a scrub lists per query.
 const SCRUB_PAGE: u32 = 1024;
 
 impl Store {
-    /// Up to `max` records that the log refers to and this store lacks, each with the position to continue `after`.
+    /// Returns up to `max` records that the log refers to but this store lacks, with their positions. Pass the last
+    /// position as `after` to get the next page.
     pub fn wanted(&self, after: i64, max: u32) -> Result<Vec<(i64, Digest)>, Error> {
         self.statements().all(
             "SELECT no, id FROM record WHERE cell IS NULL AND erased = 0 AND no > ? ORDER BY no LIMIT ?",
@@ -20,12 +21,12 @@ impl Store {
         )
     }
 
-    /// How many records are [wanted](Self::wanted).
+    /// Counts the [wanted](Self::wanted) records.
     pub fn wanted_count(&self) -> Result<u64, Error> {
         self.wanted_through(i64::MAX)
     }
 
-    /// The same up to a position.
+    /// Counts the wanted records up to and including `position`.
     pub fn wanted_through(&self, position: i64) -> Result<u64, Error> {
         let count = "SELECT count(*) FROM record WHERE cell IS NULL AND erased = 0 AND no <= ?";
         Ok(self.db.query_row(count, [position], |row| row.get::<_, i64>(0))? as u64)
@@ -37,7 +38,8 @@ impl Store {
         Ok(self.db.query_row(last, [], |row| row.get(0))?)
     }
 
-    /// Those of `ids` that are neither stored nor erased, whatever this store knows of the log.
+    /// Returns the subset of `ids` that is neither stored nor erased, regardless of how much of the log has been
+    /// applied.
     pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
         let (mut sql, mut lacking) = (self.statements(), Vec::new());
         for id in ids {
@@ -50,7 +52,8 @@ impl Store {
         Ok(lacking)
     }
 
-    /// Checks every record against its commitment. Drops those that do not match, as [`Self::get`] does, and returns their number.
+    /// Checks every record against its commitment. Drops corrupt records, as [`Self::get`] does, and returns their
+    /// count.
     pub fn scrub(&mut self) -> Result<u64, Error> {
         let (mut after, mut damaged) = (0_i64, 0);
         loop {

@@ -14,7 +14,7 @@ pub(super) const POSTINGS: i32 = 2;
 
 /// A store with more records is not migrated while its node runs: all nodes would stall at the same moment.
 const ONLINE_RECORDS_MAX: i64 = if cfg!(test) { 100 } else { 20_000 };
-/// The free disk space that a migration requires for each record: about twice what it uses.
+/// Free disk space required for a migration. This is about twice the actual usage.
 const SPACE_PER_RECORD: u64 = 1_000;
 
 /// Each view with its definition in format 1 and in format 2. A query on `by_id` must give both `prefix` and `id`.
@@ -53,9 +53,11 @@ const VIEWS: [[&str; 3]; 6] = [
     ],
 ];
 
-/// Copies three tables, because SQLite cannot drop a key. The tables with personal bytes are not touched. Hits are rare, and keep
-/// their B-tree. The pragma keeps the triggers of other tables from following a renamed one.
-/// A table is emptied before it is dropped, because `DROP` would keep a copy of all its pages in memory.
+/// Rebuilds three tables by copying them, because SQLite cannot drop a key. The tables with personal data are not
+/// touched. Watch-list hits are rare, so they keep a B-tree index.
+///
+/// `legacy_alter_table` stops SQLite from rewriting other tables' triggers to refer to the renamed table. Each table is
+/// emptied before it is dropped, because `DROP` would hold a copy of all its pages in memory.
 const REBUILD: &str = "
     PRAGMA legacy_alter_table = ON;
     ALTER TABLE record RENAME TO former;
@@ -92,7 +94,7 @@ const REBUILD: &str = "
     END;
     CREATE TRIGGER trader_erased AFTER DELETE ON trader BEGIN DELETE FROM visit_buffer WHERE trader = OLD.no; END;";
 
-/// The format of a database; 0 if it is empty.
+/// Returns the database's format version, or 0 if it is empty.
 pub(super) fn of(db: &Connection) -> Result<i32, Error> {
     match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
         format @ (0 | B_TREES | POSTINGS) => Ok(format),
@@ -102,7 +104,7 @@ pub(super) fn of(db: &Connection) -> Result<i32, Error> {
     }
 }
 
-/// Gives a connection the views of its database's current format. This writes to no file.
+/// Creates the temporary views for the database's current format. Does not write to any file.
 pub(super) fn create_views(db: &Connection) -> Result<(), Error> {
     let upgraded = of(db)? == POSTINGS;
     for [name, first, second] in VIEWS {
@@ -115,17 +117,19 @@ pub(super) fn create_views(db: &Connection) -> Result<(), Error> {
 }
 
 impl Store {
-    /// Migrates the store to format 2, if it is not there yet. Writes then stay cheap as it grows, but 0.4.0 cannot open it any more.
+    /// Migrates the store to format 2, if necessary. Writes then stay cheap as the store grows, but release 0.4.0 can
+    /// no longer open it.
     pub fn upgrade(&mut self) -> Result<(), Error> {
         if of(&self.db)? == POSTINGS {
             return Ok(());
         }
         let migrated = self.migrate();
-        // Also after a failure, to free the space of the WAL.
+        // Checkpoint even after a failure, to free the WAL's disk space.
         migrated.and(self.checkpoint().map(drop))
     }
 
-    /// Upgrades a small store now. A larger one is marked for [`Self::upgrade_if_scheduled`], and the result is false.
+    /// Upgrades a small store immediately and returns `true`. Marks a larger store for [`Self::upgrade_if_scheduled`]
+    /// and returns `false`.
     pub fn upgrade_or_schedule(&mut self) -> Result<bool, Error> {
         if of(&self.db)? == POSTINGS || self.last_position()? <= ONLINE_RECORDS_MAX {
             return self.upgrade().map(|()| true);
@@ -135,7 +139,8 @@ impl Store {
         Ok(false)
     }
 
-    /// Upgrades a marked store, and returns whether it did. The mark is removed first, so that a crash does not repeat at each start.
+    /// Runs a scheduled upgrade, and returns whether there was one. The marker is removed first, so that a crash during
+    /// the migration cannot cause a crash loop.
     pub fn upgrade_if_scheduled(&mut self, free_bytes: u64) -> Result<bool, Error> {
         let mark = "SELECT 1 FROM sqlite_schema WHERE name = 'upgrade_scheduled'";
         if self.statements().first(mark, [], |_| Ok(()))?.is_none() {
@@ -188,7 +193,6 @@ mod tests {
         }
     }
 
-    /// One pseudo-random write.
     fn step(store: &mut Store, seed: u32) {
         let Digest([action, one, other, ..]) = Digest::of(&seed.to_be_bytes());
         let (id, no) = (record(one).id(), InspectionNo(u64::from(other % 64)));

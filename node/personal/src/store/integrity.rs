@@ -1,4 +1,4 @@
-//! Finds damage, and reads what is left of a damaged store. Nothing here changes the store that it reads.
+//! Detects corruption and salvages records from a damaged store. Neither modifies the store.
 
 use std::path::Path;
 
@@ -12,10 +12,12 @@ use crate::record::{Lookup, Record};
 use crate::statements::Statements;
 use crate::{files, key, mentions, postings, traders};
 
-/// A salvage ends after this many unreadable positions in a row, which is more than an inner page leads to.
+/// Salvaging stops after this many consecutive unreadable positions, which exceeds the number of rows under one
+/// interior B-tree page.
 const GAP_MAX: u32 = 1 << 16;
 
-/// Whether the cells and their owners agree in number and in the sum of their ids. A cell without an owner is never erased.
+/// Checks that every cell has an owner, by comparing the count and the ID sum of the cells with those of the references
+/// to them. An orphaned cell would never be erased.
 const CELLS_ARE_OWNED: &str = "
     SELECT (SELECT count(*), total(no) FROM cell) = (SELECT count(*), total(cell) FROM (
         SELECT cell FROM record WHERE size <= ?1 UNION ALL SELECT cell FROM trader UNION ALL SELECT no FROM free_cell
@@ -65,7 +67,7 @@ impl Entry {
         }
     }
 
-    /// Whether an erasure finds the record by its names.
+    /// Returns whether the record is indexed under its names, so that an erasure would find it.
     fn is_indexed(&self, sql: &mut Statements<'_>, record: &Record) -> Result<bool, Error> {
         match record.subject() {
             Some(name) => Ok(self.trader.is_some() && traders::find(sql, &name)? == self.trader),
@@ -79,10 +81,11 @@ fn ensure(intact: bool, damage: &str) -> Result<(), Error> {
 }
 
 impl Store {
-    /// Reads the whole store. Returns the records that do not match their commitment, which [`Self::get`] drops.
+    /// Verifies the whole store. Returns the records that do not match their commitment, which [`Self::get`] would
+    /// drop.
     ///
     /// # Errors
-    /// [`Error::Damaged`] for a page, the pseudonym key or an index.
+    /// Fails with [`Error::Damaged`] if a page, the pseudonym key or an index is corrupt.
     pub fn check(&self) -> Result<Vec<Digest>, Error> {
         let snapshot = self.db.unchecked_transaction()?;
         let sql = &mut Statements::new(&snapshot);
@@ -115,7 +118,8 @@ impl Store {
         Ok(mismatched)
     }
 
-    /// [`Self::check`] for a store that this process has open. It bypasses that connection's cache, and does not delay its writes.
+    /// Runs [`Self::check`] on a store that this process already has open. Uses a separate connection, which bypasses
+    /// the main connection's cache and does not delay its writes.
     pub fn check_files(directory: &Path) -> Result<Vec<Digest>, Error> {
         let reader = Self {
             _lock: Some(files::lock_for_reading(directory)?),
@@ -125,7 +129,8 @@ impl Store {
         reader.check()
     }
 
-    /// Passes every intact record and every tombstone to `each`, oldest first. Returns how many damaged places it skipped.
+    /// Passes every intact record and every tombstone to `visit`, oldest first. Returns the number of corrupt records
+    /// and unreadable ranges skipped.
     pub fn salvage(&self, mut each: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
         let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
         while gap < GAP_MAX {
@@ -160,7 +165,8 @@ mod tests {
     use super::*;
     use crate::{Change, Cursor, Kind};
 
-    /// 300 parties, of which the last is erased, then a key, a photo and a document.
+    /// Creates a store with 300 parties (the last one erased), followed by a key, a photo, a blank party and a
+    /// document.
     fn filled() -> (TempDir, Store, Vec<Record>) {
         let directory = tempfile::tempdir().unwrap();
         let mut store = Store::open(directory.path(), [1; 32]).unwrap();

@@ -1,4 +1,5 @@
-//! What the decision log says about records: their inspections, the outcomes of those, dismissals and erasures.
+//! Applies changes from the decision log: links between records and inspections, inspection outcomes, dismissals and
+//! erasures.
 
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use rusqlite::params;
@@ -7,10 +8,14 @@ use super::{Store, clear, position};
 use crate::error::Error;
 use crate::statements::Statements;
 
-/// - `visit` has the inspections with records. Its retention period starts at `last_ms`; it is `live` while it has a link.
-/// - `standing` has the records that belong to a list, a rule, a hold or the draw. `owner` is null once that has ended.
-/// - `pair` has the party records that name one party, and each scan's record with its plates and staff, in both directions.
-/// - `appearance` has the inspections of each trader. The triggers keep the trader's totals, so a history needs no scan.
+/// - `visit` lists the inspections that have records. A visit's retention period starts at `last_ms`, and it is `live`
+///   while any record links to it.
+/// - `standing` lists the records owned by a watch list, a rule, a hold or the random draw. `owner` becomes null when
+///   the owner ends.
+/// - `pair` links the records of the same party, and each scan's record to its plates and staff. Both directions are
+///   stored.
+/// - `appearance` lists each trader's inspections. Triggers maintain the trader's totals, so reading a history needs no
+///   table scan.
 pub(crate) const SCHEMA: &str = "
     CREATE TABLE link (record INTEGER, inspection INTEGER, PRIMARY KEY (record, inspection)) WITHOUT ROWID;
     CREATE INDEX link_by_inspection ON link (inspection);
@@ -38,7 +43,7 @@ pub(crate) const COUNT_DISAPPEARANCES: &str = "
         FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
     END;";
 
-/// Replaces the trigger of stores from 0.3.0 by one with the same effect. Its `UPDATE FROM` built a temporary table for each row.
+/// Also replaces the equivalent trigger from release 0.3.0, whose `UPDATE FROM` built a temporary table for each row.
 pub(crate) const COUNT_APPEARANCES: &str = "
     DROP TRIGGER IF EXISTS appeared;
     CREATE TRIGGER IF NOT EXISTS count_appearance AFTER INSERT ON appearance
@@ -48,53 +53,55 @@ pub(crate) const COUNT_APPEARANCES: &str = "
         ) WHERE no = NEW.trader;
     END;";
 
-/// Adds the appearances of a party record. It needs the record and its link, which arrive in either order.
+/// Adds the `appearance` rows for a party record. Requires both the record and its link, which can arrive in either
+/// order.
 pub(crate) const APPEAR: &str = "
     INSERT OR IGNORE INTO appearance (trader, inspection)
     SELECT trader, inspection FROM record JOIN link ON link.record = record.no
     WHERE no = ? AND kind > 16 AND trader IS NOT NULL";
 
-/// How far the store has followed the decision log.
+/// The store's position in the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Cursor {
-    /// The next entry.
+    /// The next entry to apply.
     pub next: u64,
-    /// Whether the cluster has reached a version in which commitments have records.
+    /// Whether the cluster has reached a version in which commitments are backed by stored records.
     pub linking: bool,
 }
 
-/// One fact from the decision log.
+/// A change derived from a decision log entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// An inspection exists. It must precede the other changes about that inspection; only the first counts.
+    /// Registers an inspection. Must precede all other changes to that inspection. Duplicates are ignored.
     Visit {
         /// The inspection.
         no: InspectionNo,
-        /// Its container.
+        /// The container number.
         container: String,
-        /// An exercise is no part of a trader's history.
+        /// Whether this is an exercise. Exercises are excluded from trader histories.
         exercise: bool,
     },
     /// A record belongs to an inspection.
     Linked(InspectionNo, Digest),
-    /// Two linked party records are the number and the name of one party.
+    /// Two linked records belong together, such as the identification number and the name of one party.
     Paired(Digest, Digest),
-    /// A record belongs to a list, a rule, a hold or the draw, and supersedes that owner's earlier record.
+    /// A record is owned by a watch list, a rule, a hold or the random draw, and supersedes that owner's earlier
+    /// record.
     Standing {
         /// The record.
         id: Digest,
-        /// A name for the owner.
+        /// A key that identifies the owner.
         owner: String,
-        /// When the owner ends by itself, if it does.
+        /// The owner's expiry time, if any.
         until: Option<Timestamp>,
     },
     /// The owner of a [`Change::Standing`] record has ended.
     Ended(String),
     /// A container has left.
     Departed(InspectionNo),
-    /// An announcement was withdrawn, and so is no part of a trader's history.
+    /// An announcement was withdrawn, which excludes it from trader histories.
     Withdrawn(InspectionNo),
-    /// The latest examination record of an inspection, and whether it has a find.
+    /// An examination was recorded. The flag is whether the inspection's latest examination found anything.
     Examined(InspectionNo, bool),
     /// Whether a container is seized.
     Seized(InspectionNo, bool),
@@ -104,13 +111,13 @@ pub enum Change {
     Erased(Digest),
 }
 
-/// SQLite has signed integers.
+/// Converts to SQLite's signed integer type, saturating on overflow.
 pub(crate) fn int(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX)
 }
 
 impl Store {
-    /// Where to continue in the decision log.
+    /// Returns the position at which to resume reading the decision log.
     pub fn cursor(&self) -> Result<Cursor, Error> {
         let (next, linking): (i64, bool) = self.db.query_row("SELECT next_entry, linking FROM state", [], |row| {
             Ok((row.get(0)?, row.get(1)?))
@@ -119,9 +126,9 @@ impl Store {
         Ok(Cursor { next, linking })
     }
 
-    /// Applies changes, each with the time of its entry, and moves the cursor.
+    /// Applies `changes`, each with its log entry's timestamp, and advances the cursor.
     pub fn apply(&mut self, changes: &[(Timestamp, Change)], cursor: Cursor) -> Result<(), Error> {
-        // A power loss undoes the cursor with them, and then they are applied again.
+        // No sync is needed: a power loss rolls back the cursor together with the changes, so they are applied again.
         self.write(false, |sql| {
             for (at, change) in changes {
                 apply(sql, int(at.0), change)?;
@@ -133,7 +140,8 @@ impl Store {
         })
     }
 
-    /// Forgets all that came from the decision log except tombstones, to follow another log from its start.
+    /// Clears all state derived from the decision log, except tombstones, so that a different log can be replayed from
+    /// the start.
     pub fn forget_log(&mut self) -> Result<(), Error> {
         self.write(true, |sql| {
             [
@@ -153,7 +161,8 @@ impl Store {
     }
 }
 
-/// Runs for each party of each announcement, and so looks the commitment up only once.
+/// Links a record to an inspection. This runs for every party of every announcement, so it looks up the commitment only
+/// once.
 fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Result<(), Error> {
     let known: Option<(i64, bool, bool, Option<i64>)> = sql.first(
         "SELECT no, referenced, erased, iif(kind > 16, trader, NULL) FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
@@ -185,7 +194,7 @@ fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Resul
     })
 }
 
-/// The number of a record's row, which is added if the record is unknown.
+/// Returns a record's row number, inserting the row if the record is unknown.
 fn find_or_add(sql: &mut Statements<'_>, id: Digest) -> Result<i64, Error> {
     match position(sql, id)? {
         Some(no) => Ok(no),

@@ -1,4 +1,4 @@
-//! The details of events about roles, accounts and sessions.
+//! Encodes the details of events about roles, accounts and sessions.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -7,7 +7,7 @@ use crate::access::encode_grant;
 use crate::announcement::encode_digest;
 use crate::user::encode_user_change;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Access` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::RoleGranted { grant, reason } => Details::RoleGranted(of::RoleGranted {

@@ -1,4 +1,4 @@
-//! The details of events about alarms and drift charts.
+//! Encodes the details of events about alarms and drift charts.
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::event::{Event, events_outside};
@@ -8,7 +8,7 @@ use crate::audience::{Audience, WITHHELD_TEXT, is_confidential_alarm};
 use crate::drift::encode_trend;
 use crate::vocabulary::{encode_modality, encode_sensor_kind};
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Alarm` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     let alarm_text = |alarm: &AlarmKey, text: &str| {
         let withheld = audience != Audience::Customs && is_confidential_alarm(alarm);

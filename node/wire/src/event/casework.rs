@@ -1,4 +1,4 @@
-//! The details of events about notes, reassignment, rejections and the safety instruction.
+//! Encodes the details of events about notes, reassignments, rejected requests and the safety instruction.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -6,7 +6,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::announcement::encode_digest;
 use crate::casework::encode_mark;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Casework` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::NoteAdded {

@@ -1,4 +1,4 @@
-//! The details of events about cluster membership, versions and actor placement.
+//! Encodes the details of events about cluster membership, versions and actor placement.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::id::InspectionNo;
@@ -9,7 +9,7 @@ use crate::audience::Audience;
 use crate::policy::encode_policy_for;
 use crate::vocabulary::encode_actor_key;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Cluster` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     let numbers = |inspections: &[InspectionNo]| inspections.iter().map(|inspection| inspection.0).collect();
     Some(match event {

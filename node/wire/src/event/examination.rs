@@ -1,4 +1,4 @@
-//! The details of events about examinations.
+//! Encodes the details of events about examinations.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::examination::Find;
@@ -8,7 +8,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::announcement::encode_digest;
 use crate::vocabulary::{encode_custom_family, encode_family};
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Examination` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::ExaminationRecorded {

@@ -1,4 +1,4 @@
-//! The details of events about image review.
+//! Encodes the details of events about image reviews.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::id::EntryNo;
@@ -6,7 +6,8 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::inspection::image_reviews::{encode_image_verdict, encode_round};
 
-/// All fields but a reader's report, which a second reader must not know; none for an event of another area.
+/// Encodes an event of the `ImageReview` area, or returns `None` for other events. Omits the analyst's report, so that
+/// second readings stay blind.
 pub(super) fn encode_details(entry: EntryNo, event: &Event) -> Option<Details> {
     Some(match event {
         Event::ImageReviewOpened {

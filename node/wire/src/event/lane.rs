@@ -1,11 +1,11 @@
-//! The details of events about lanes.
+//! Encodes the details of events about lanes.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::lane::encode_lane_spec;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Lane` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::LaneDefined { spec } => Details::LaneDefined(of::LaneDefined {

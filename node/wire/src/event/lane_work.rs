@@ -1,4 +1,4 @@
-//! The details of events about advice, ordered rescans and late evidence.
+//! Encodes the details of events about lane suggestions, ordered rescans and late evidence.
 
 use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::EntryNo;
@@ -6,7 +6,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::inspection::scans::encode_verdict;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `LaneWork` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     Some(match &leaf.event {
         Event::LaneAdvised {

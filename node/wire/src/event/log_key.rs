@@ -1,9 +1,9 @@
-//! The details of events about the signing key of the log.
+//! Encodes the details of events about the log's signing key.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `LogKey` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::LogKeySet {

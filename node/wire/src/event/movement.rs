@@ -1,4 +1,4 @@
-//! The details of events about arrivals, permits to move, collectors and closed visits.
+//! Encodes the details of events about arrivals, permits to move, collectors and closed visits.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -8,7 +8,7 @@ use crate::audience::Audience;
 use crate::routing::{encode_arrival, encode_routing};
 use crate::visit::{encode_closure, encode_collector, encode_nqr_status};
 
-/// The fields that an audience may know; none for an event of another area.
+/// Encodes an event of the `Movement` area with the fields that `audience` may see. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     let for_customs = |reason: &String| match audience {
         Audience::Customs => reason.clone(),

@@ -1,11 +1,11 @@
-//! The details of events about a pilot.
+//! Encodes the details of events about pilot deployments.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::pilot::encode_outcome;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Pilot` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::ReferenceResultRecorded {

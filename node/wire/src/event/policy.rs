@@ -1,4 +1,4 @@
-//! The details of events about policies and models.
+//! Encodes the details of events about policies and models.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -7,7 +7,7 @@ use crate::announcement::encode_digest;
 use crate::audience::Audience;
 use crate::policy::encode_policy_for;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Policy` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     Some(match event {
         Event::PolicyAdded { policy } => Details::PolicyAdded(of::PolicyAdded {

@@ -1,4 +1,4 @@
-//! The details of events about the erasure and retention of personal data.
+//! Encodes the details of events about the erasure and retention of personal data.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::privacy::Record;
@@ -6,7 +6,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::announcement::encode_digest;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Privacy` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::PersonalDataErased { records, reason } => Details::PersonalDataErased(of::PersonalDataErased {

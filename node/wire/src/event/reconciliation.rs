@@ -1,4 +1,4 @@
-//! The details of events about reports, standing permits, withdrawals and deliveries.
+//! Encodes the details of events about reports, standing permits, withdrawals and deliveries.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -7,7 +7,7 @@ use crate::audience::Audience;
 use crate::inspection::reports::encode_report;
 use crate::visit::encode_cause;
 
-/// None for an event of another area.
+/// Encodes an event of the `Reconciliation` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
     Some(match event {
         Event::Reported {

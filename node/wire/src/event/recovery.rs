@@ -1,11 +1,11 @@
-//! The details of events about a disaster recovery.
+//! Encodes the details of events about disaster recovery.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::recovery::encode_lost;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Recovery` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::RecoveryStarted { former, size, until } => Details::RecoveryStarted(of::RecoveryStarted {

@@ -1,11 +1,11 @@
-//! The details of events about the retention and replication of raw readings.
+//! Encodes the details of events about the retention and replication of raw readings.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::retention::encode_retention;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Retention` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::RetentionSet { rules, reason } => Details::RetentionSet(of::RetentionSet {

@@ -1,4 +1,4 @@
-//! The details of events about observe-only lanes and candidate policies.
+//! Encodes the details of events about observe-only lanes and candidate policies.
 
 use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::{EntryNo, PassNo};
@@ -11,7 +11,7 @@ use crate::inspection::encode_evidence;
 use crate::policy::encode_policy_for;
 use crate::rollout::{encode_canary, encode_comparison, encode_evaluation, encode_fairness, encode_requirements};
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Rollout` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<Details> {
     Some(match &leaf.event {
         Event::LaneModeSet {

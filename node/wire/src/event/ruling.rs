@@ -1,4 +1,4 @@
-//! The details of events about officers' rulings.
+//! Encodes the details of events about officers' rulings.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::ruling::FirstRuling;
@@ -9,7 +9,7 @@ use crate::announcement::encode_digest;
 use crate::inspection::encode_adjudication;
 use crate::vocabulary::encode_ruling;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Ruling` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::Adjudicated {

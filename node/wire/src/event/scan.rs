@@ -1,4 +1,4 @@
-//! The details of events about call-ups, passes, evidence and conclusions.
+//! Encodes the details of events about call-ups, passes, evidence and conclusions.
 
 use portcullis_domain::command::AbortCause;
 use portcullis_domain::event::{Event, Leaf, events_outside};
@@ -11,7 +11,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::inspection::{encode_conclusion, encode_evidence, encode_reason};
 use crate::vocabulary::{encode_modality, encode_tier};
 
-/// The fields that every reader of the log may know; none for an event without such fields.
+/// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     match event {
         Event::Observed {
@@ -25,7 +25,7 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     }
 }
 
-/// All fields; none for an event of another area.
+/// Encodes all fields of an event of the `Scan` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let recorded = |evidence: &Evidence, pass: PassNo| encode_evidence(evidence, entry, pass, leaf.at);
     Some(match &leaf.event {

@@ -1,4 +1,4 @@
-//! The details of events about scanners and their scans.
+//! Encodes the details of events about scanners and their scans.
 
 use portcullis_domain::event::{Event, Leaf, events_outside};
 use portcullis_domain::id::{EntryNo, PassNo};
@@ -12,7 +12,7 @@ use crate::inspection::scans::encode_verdict;
 use crate::scan::{encode_definition, encode_scan};
 use crate::vocabulary::encode_tier;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Scanner` area. Returns `None` for other events.
 pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let stage_of = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
     Some(match &leaf.event {

@@ -1,4 +1,4 @@
-//! The details of events about agencies' holds and related finds.
+//! Encodes the details of events about agency holds and related finds.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_proto::v1::event::{self as of, Details};
@@ -6,7 +6,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::announcement::encode_digest;
 use crate::stop::{encode_stop, encode_stop_key};
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Stop` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     Some(match event {
         Event::StopPlaced { key, note } => Details::AgencyHoldPlaced(of::AgencyHoldPlaced {

@@ -1,4 +1,4 @@
-//! The details of events about selection, rules, watch lists and holds.
+//! Encodes the details of events about selection, rules, watch lists and holds.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::selection::{Ground, Selection};
@@ -8,7 +8,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::announcement::encode_digest;
 use crate::selection::{encode_channel, encode_sensors};
 
-/// The fields that every reader of the log may know; none for an event without such fields.
+/// Encodes only the fields that any reader of the log may see. Returns `None` if the event has no public subset.
 pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     Some(match encode_details(event)? {
         Details::Selected(all) => Details::Selected(of::Selected {
@@ -27,7 +27,7 @@ pub(super) fn encode_public_details(event: &Event) -> Option<Details> {
     })
 }
 
-/// All fields; none for an event of another area.
+/// Encodes all fields of an event of the `Targeting` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     let hit = |action: &Action| match action {
         Action::DismissHit { hit, .. } => encode_digest(hit),

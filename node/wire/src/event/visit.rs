@@ -1,4 +1,4 @@
-//! The details of events about the announcement and departure of containers.
+//! Encodes the details of events about the announcement and departure of containers.
 
 use portcullis_domain::event::{Event, events_outside};
 use portcullis_domain::finding::Finding;
@@ -7,7 +7,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::announcement::{encode_digest, encode_manifest, encode_sealed_announcement};
 use crate::vocabulary::encode_finding;
 
-/// All fields; none for an event of another area.
+/// Encodes an event of the `Visit` area. Returns `None` for other events.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
     let findings = |findings: &[Finding]| findings.iter().map(encode_finding).collect();
     Some(match event {
