@@ -1,11 +1,11 @@
-//! A layer against the schema: every key known, every value of its type and in its range.
+//! Validates one configuration layer against the schema, checking key names, value types and ranges.
 
 use crate::error::Problem;
 use crate::suggest::unknown;
 use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value};
 
-/// Checks a table and all below it. What is wrong goes to `problems` and not into the result.
+/// Validates a table recursively. Invalid entries are reported in `problems` and omitted from the result.
 pub(crate) fn check_table(table: &'static Table, path: &str, fields: Fields, problems: &mut Vec<Problem>) -> Fields {
     let mut checked = Fields::new();
     for (name, field) in fields {
@@ -79,7 +79,7 @@ fn check_value(kind: Kind, path: &str, found: Located, problems: &mut Vec<Proble
     Some(Located { value, origin })
 }
 
-/// The type is right, so that only the range can be wrong.
+/// Returns whether `value` has the type that `kind` expects, regardless of its range.
 fn is_of(kind: Kind, value: &Value) -> bool {
     matches!(
         (kind, value),
@@ -89,7 +89,7 @@ fn is_of(kind: Kind, value: &Value) -> bool {
     )
 }
 
-/// An item of a list.
+/// Returns the key path of a list item.
 pub(crate) fn at(path: &str, index: usize) -> String {
     format!("{path}[{index}]")
 }

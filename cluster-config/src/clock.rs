@@ -1,4 +1,4 @@
-//! How the port's clock follows the real one.
+//! Converts between real time and the port's clock, which can run at a different speed in simulations.
 
 use std::time::Duration;
 
@@ -6,26 +6,26 @@ use portcullis_domain::id::Timestamp;
 
 /// Port time = `origin` + (real time - `epoch_ms`) x `speed`.
 ///
-/// Deadlines and ages of the port follow it; timers of the cluster follow the real clock, whatever the speed.
+/// The port's deadlines and ages use this clock. Cluster timers always use real time, regardless of `speed`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct PortClock {
     /// The port's time at `epoch_ms`.
     pub origin: Timestamp,
-    /// Real time, milliseconds since 1970-01-01T00:00:00Z, when the port's clock showed `origin`.
+    /// The real time that corresponds to `origin`, in milliseconds since 1970-01-01T00:00:00Z.
     pub epoch_ms: u64,
-    /// Port seconds that pass in a real second: above 0, at most 10,000.
+    /// Port seconds per real second. Must be above 0 and at most 10,000.
     pub speed: f64,
 }
 
 impl PortClock {
-    /// The port lives in real time.
+    /// The clock for which port time equals real time.
     pub const REAL: Self = Self {
         origin: Timestamp(0),
         epoch_ms: 0,
         speed: 1.0,
     };
 
-    /// The port's time when the real one is `real_ms` since 1970. Stays within what a timestamp can say.
+    /// Converts real time, in milliseconds since 1970, to port time. Saturates at the bounds of a timestamp.
     #[must_use]
     pub fn port_time(&self, real_ms: u64) -> Timestamp {
         let (ahead, passed) = match real_ms.checked_sub(self.epoch_ms) {
@@ -40,13 +40,13 @@ impl PortClock {
         })
     }
 
-    /// How many milliseconds pass on the port's clock in a real time.
+    /// Converts a real duration to milliseconds on the port's clock.
     #[must_use]
     pub fn port_ms(&self, real: Duration) -> u64 {
         self.scaled(u64::try_from(real.as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// Real time, nanoseconds since 1970, when the port's clock shows a time.
+    /// Converts port time to real time, in nanoseconds since 1970.
     #[must_use]
     pub fn real_nanos(&self, at: Timestamp) -> u64 {
         let port_ms = at.0 as f64 - self.origin.0 as f64;
@@ -57,13 +57,13 @@ impl PortClock {
         }
     }
 
-    /// How long to wait, in real time, until `port_ms` have passed on the port's clock.
+    /// Returns the real duration in which `port_ms` milliseconds elapse on the port's clock.
     #[must_use]
     pub fn real_wait(&self, port_ms: u64) -> Duration {
         Duration::try_from_secs_f64(port_ms as f64 / 1000.0 / self.speed).unwrap_or(Duration::MAX)
     }
 
-    /// A float cannot hold all of 64 bits, so that real time, the usual case, does not go through one.
+    /// Multiplies by `speed`. The usual speed of 1 bypasses floating point, which cannot represent all 64-bit integers.
     fn scaled(&self, real_ms: u64) -> u64 {
         if self.speed == 1.0 {
             real_ms

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use portcullis_domain::id::NodeId;
 
-/// One way to write a field of type `T` in the file.
+/// A mapping between a field of type `T` and its representation in the file.
 pub(crate) trait Convert<T> {
     /// The type that serde reads and writes.
     type Written;
 
     fn read(written: &Self::Written) -> T;
 
-    /// A value that TOML cannot represent is approximated.
+    /// Converts a value for serialisation, approximating it if TOML cannot represent it.
     fn write(value: &T) -> Self::Written;
 }
 

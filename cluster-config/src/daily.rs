@@ -12,10 +12,10 @@ pub struct DailyTime {
 }
 
 impl DailyTime {
-    /// Reads `HH:MM` and an IANA time zone.
+    /// Parses a time in `HH:MM` format and an IANA time zone name.
     ///
     /// # Errors
-    /// Says which of the two is invalid.
+    /// Fails if the time or the zone is invalid. The message identifies the invalid value.
     pub fn new(time: &str, zone: &str) -> Result<Self, String> {
         let parts = time.trim().split_once(':');
         let parsed = parts.and_then(|(hour, minute)| Time::new(hour.parse().ok()?, minute.parse().ok()?, 0, 0).ok());
@@ -25,7 +25,8 @@ impl DailyTime {
         })
     }
 
-    /// Its latest occurrence up to `now_ms`, in milliseconds since 1970. It occurs once on a day when the clocks change, too.
+    /// Returns the latest occurrence at or before `now_ms`, in milliseconds since 1970. There is exactly one occurrence
+    /// per day, even across daylight saving transitions.
     pub fn latest_ms(&self, now_ms: u64) -> Option<u64> {
         let now = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?;
         let today = self.zone.to_datetime(now).date();

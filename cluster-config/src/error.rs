@@ -1,4 +1,4 @@
-//! Why a configuration is refused.
+//! Errors from loading a configuration.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use crate::origin::Origin;
 
-/// Why there is no configuration.
+/// A failure to load the configuration.
 #[derive(Debug, Error)]
 pub enum ConfigError {
     /// The file could not be read.
@@ -15,17 +15,17 @@ pub enum ConfigError {
     Read {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// What was read is not a valid configuration: at least one problem.
+    /// The configuration is invalid. Contains at least one problem.
     #[error("{}", listed(.0))]
     Invalid(Vec<Problem>),
 }
 
 impl ConfigError {
-    /// All problems; none if the file could not be read at all.
+    /// Returns all validation problems. The slice is empty if the file could not be read.
     pub fn problems(&self) -> &[Problem] {
         match self {
             Self::Read { .. } => &[],
@@ -34,16 +34,16 @@ impl ConfigError {
     }
 }
 
-/// One thing that is wrong.
+/// A single validation problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// Where it was written; `None` for what is missing.
+    /// The source of the key or value, or `None` if it is missing.
     pub origin: Option<Origin>,
-    /// The whole path of the key; empty for a text that is no TOML at all.
+    /// The full key path. Empty for a TOML syntax error.
     pub key: String,
     /// The value, shortened; `None` for an unknown or missing key.
     pub value: Option<String>,
-    /// What is wrong, what is expected, what to do.
+    /// A description of the problem, the expected value and how to fix it.
     pub what: String,
 }
 

@@ -1,4 +1,4 @@
-//! The file layer: reads a file and parses it, with the place of every key and value.
+//! Reads and parses the configuration file, recording the source position of every key and value.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -11,7 +11,7 @@ use crate::error::{ConfigError, Problem};
 use crate::origin::Places;
 use crate::tree::{Fields, locate_table};
 
-/// No configuration is longer, in bytes. A wrong file named by accident must not fill the memory.
+/// Prevents memory exhaustion if the path points to the wrong file.
 const LONGEST: u64 = 1 << 20;
 
 /// Reads and parses a file.

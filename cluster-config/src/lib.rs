@@ -1,13 +1,13 @@
-//! The configuration of one node: from a TOML file to validated domain types.
+//! Loads a node's TOML configuration into validated domain types. Also parses policy and drill files.
 //!
-//! Four layers, each over the one before: defaults, the file, the environment (`PORTCULLIS_RAFT__HEARTBEAT_MS=100`) and
-//! overrides of the command line (`--set raft.heartbeat_ms=100`). What is not known is refused, with its place and the
-//! nearest known key; what is out of range is refused, with what was expected. All problems of a stage are reported at
-//! once, so that a file is not mended line by line.
+//! The configuration has four layers, each overriding the previous one: defaults, the file, environment variables
+//! (`PORTCULLIS_RAFT__HEARTBEAT_MS=100`) and command-line overrides (`--set raft.heartbeat_ms=100`). Unknown keys are
+//! rejected with their location and the closest known key, and out-of-range values with the expected range. Each
+//! validation stage reports all its problems at once, so that users need not fix a file one line at a time.
 //!
-//! [`NodeConfig::load`] is the entry point. Each key is declared once, in its section's module under `schema`;
-//! `docs/reference/configuration.md` is generated from that. `shape` is the file as serde sees it; `validate` turns it into
-//! [`NodeConfig`].
+//! [`NodeConfig::load`] is the entry point. Each key is declared once, in its section's module under `schema`, and
+//! `docs/reference/configuration.md` is generated from these declarations. `shape` defines the serde representation of
+//! the file, which `validate` converts to a [`NodeConfig`].
 
 mod check;
 mod clock;

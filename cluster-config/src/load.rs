@@ -1,4 +1,4 @@
-//! From the four layers to one configuration.
+//! Merges the defaults, file, environment and command-line overrides into a validated configuration.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -19,26 +19,26 @@ use crate::shape::Shape;
 use crate::tree::{Fields, plain_table};
 use crate::validate::validate;
 
-/// A configuration and where each of its values comes from.
+/// A configuration together with the origin of each value.
 #[derive(Debug, Clone)]
 pub struct Loaded {
-    /// What holds.
+    /// The effective configuration.
     pub config: NodeConfig,
-    /// Every key with value and origin, in the order of the reference.
+    /// Every key with its value and origin, in the order of the configuration reference.
     pub settings: Vec<Setting>,
 }
 
 impl Loaded {
     /// Loads a configuration: defaults, then the file, then the environment, then `overrides` of the form `key=value`.
     ///
-    /// Of the environment, only variables that begin with `PORTCULLIS_` are looked at, and of these
-    /// [`OTHER_VARIABLES`](crate::OTHER_VARIABLES) are left alone. [`environment`](crate::environment) gives those of
-    /// the process.
+    /// Only environment variables that start with `PORTCULLIS_` are read, excluding
+    /// [`OTHER_VARIABLES`](crate::OTHER_VARIABLES). Pass [`environment`](crate::environment) to use the variables of
+    /// the current process.
     ///
     /// # Errors
-    /// [`ConfigError::Read`] if there is no such file or it is no text; [`ConfigError::Invalid`] with all problems of
-    /// the first stage that has any: syntax, then unknown keys, types and ranges, then missing keys, then values that
-    /// contradict each other.
+    /// Returns [`ConfigError::Read`] if the file is missing or is not text. Returns [`ConfigError::Invalid`] with all
+    /// problems from the first validation stage that fails. The stages are, in order: syntax; unknown keys, types and
+    /// ranges; missing keys; and conflicting values.
     pub fn load(
         file: Option<&Path>,
         env: impl Iterator<Item = (String, String)>,
@@ -48,7 +48,7 @@ impl Loaded {
         Self::over(written, env, overrides)
     }
 
-    /// The layers over the parsed file.
+    /// Applies the environment and overrides on top of the parsed file, then adds defaults and validates the result.
     pub(crate) fn over(
         written: Fields,
         env: impl Iterator<Item = (String, String)>,
@@ -80,7 +80,7 @@ impl Loaded {
     }
 }
 
-/// Ends a stage: whatever follows would only report what follows from its problems.
+/// Fails if the current stage found problems, because later stages would only report follow-on errors.
 fn done(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
     if problems.is_empty() {
         Ok(())
@@ -89,23 +89,23 @@ fn done(problems: &mut Vec<Problem>) -> Result<(), ConfigError> {
     }
 }
 
-/// The lanes in a file: a node's configuration, or one that has nothing but `[[lanes]]`.
+/// Loads the lanes from a node's configuration file, or from a file that contains only `[[lanes]]`.
 ///
 /// # Errors
-/// As for [`Loaded::load`], of what the file says about lanes.
+/// Fails like [`Loaded::load`], but validates only the lanes.
 pub fn lanes_of(file: &Path) -> Result<Vec<LaneSpec>, ConfigError> {
     let mut written = file::read(file)?;
     written.retain(|key, _| key == "lanes");
-    // Any node: which ones there are is for the cluster to say.
+    // Use a placeholder joining node, so that checking the lanes' node ids is left to the cluster.
     let node = ["node.data_dir=\"/\"", "cluster.join=[\"127.0.0.1:1\"]"].map(str::to_owned);
     Ok(Loaded::over(written, std::iter::empty(), &node)?.config.lanes)
 }
 
 impl NodeConfig {
-    /// [`Loaded::load`] without the origins.
+    /// Like [`Loaded::load`], but discards the origins.
     ///
     /// # Errors
-    /// As there.
+    /// Fails under the same conditions as `Loaded::load`.
     pub fn load(
         file: Option<&Path>,
         env: impl Iterator<Item = (String, String)>,
@@ -114,10 +114,11 @@ impl NodeConfig {
         Loaded::load(file, env, overrides).map(|loaded| loaded.config)
     }
 
-    /// A cluster of one node with all defaults, to be changed from there by a program that makes configurations.
+    /// Returns the default configuration of a single-node cluster, as a starting point for generated configurations.
     ///
     /// # Errors
-    /// [`ConfigError::Invalid`] as for a file with these values, so for a `listen` that is not loopback.
+    /// Returns [`ConfigError::Invalid`] if a file with these values would be invalid, for example if `listen` is not a
+    /// loopback address.
     pub fn with_defaults(id: NodeId, data_dir: &Path, listen: SocketAddr) -> Result<Self, ConfigError> {
         let data_dir = toml::Value::String(data_dir.to_string_lossy().into_owned());
         let overrides = [
@@ -140,11 +141,11 @@ mod tests {
     proptest! {
         #[test]
         fn a_damaged_file_is_loaded_or_refused_but_never_panics(
-            at in 0..EXAMPLE.len(), gone in 0..40_usize, put in "[ -~\n]{0,6}",
+            at in 0..EXAMPLE.len(), removed in 0..40_usize, inserted in "[ -~\n]{0,6}",
         ) {
             let boundary = |at: usize| (at..).find(|at| EXAMPLE.is_char_boundary(*at)).unwrap_or(EXAMPLE.len());
-            let (from, to) = (boundary(at), boundary((at + gone).min(EXAMPLE.len())));
-            let text = format!("{}{put}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
+            let (from, to) = (boundary(at), boundary((at + removed).min(EXAMPLE.len())));
+            let text = format!("{}{inserted}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
             let loaded = file::parse(Path::new("damaged.toml"), &text)
                 .and_then(|fields| Loaded::over(fields, std::iter::empty(), &[]));
             if let Err(error) = loaded {

@@ -1,4 +1,4 @@
-//! Layers over each other, defaults below them, and the flat list that says which layer won.
+//! Merges configuration layers, fills in defaults, and lists each effective value with its origin.
 
 use toml::de::DeValue;
 
@@ -8,7 +8,7 @@ use crate::origin::{Origin, Setting, variable_of};
 use crate::table::{Kind, Preset, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
-/// Puts `top` over `base`. Tables are merged key by key; anything else, lists too, is replaced as a whole.
+/// Merges `top` into `base`. Tables are merged key by key. All other values, including lists, are replaced.
 pub(crate) fn overlay(base: &mut Fields, top: Fields) {
     for (name, field) in top {
         match (base.get_mut(&name), field) {
@@ -37,8 +37,8 @@ pub(crate) fn overlay(base: &mut Fields, top: Fields) {
     }
 }
 
-/// Adds what nobody set, and names what is missing. `whole` is where the table itself was written, if it is an item of
-/// a list.
+/// Fills in defaults for unset keys and reports missing required keys. `item_origin` is the table's own origin if the
+/// table is a list item.
 pub(crate) fn complete(
     table: &'static Table,
     path: &str,
@@ -105,7 +105,7 @@ fn by_default(value: Value) -> Field {
     }
 }
 
-/// The value of a preset's text.
+/// Parses a default value as TOML, falling back to a plain string.
 fn preset(text: &str) -> Value {
     match DeValue::parse(text) {
         Ok(value) => locate(&value, &|_| Origin::Default).value,
@@ -113,7 +113,7 @@ fn preset(text: &str) -> Value {
     }
 }
 
-/// All keys of the merged tree with value and origin, in the order of the schema.
+/// Appends every key of the merged tree to `out`, with its value and origin, in schema order.
 pub(crate) fn settings(table: &'static Table, path: &str, fields: &Fields, out: &mut Vec<Setting>) {
     for key in table.keys {
         let Some(field) = fields.get(key.name) else {

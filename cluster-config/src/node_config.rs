@@ -25,62 +25,62 @@ use crate::schema::visits::VisitsSection;
 use crate::schema::webhooks::WebhooksSection;
 use crate::schema::witnesses::WitnessSection;
 
-/// Everything that one node is told when it starts. `docs/reference/configuration.md` explains each key, its range and its default.
+/// A node's startup configuration. `docs/reference/configuration.md` documents each key, its range and its default.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NodeConfig {
-    /// The cluster.
+    /// The cluster's identity and initial members.
     pub cluster: ClusterSection,
-    /// This node.
+    /// The settings specific to this node.
     pub node: NodeSection,
-    /// Agreement.
+    /// Raft consensus settings.
     pub raft: RaftSection,
-    /// When a node counts as gone.
+    /// Failure detection settings.
     pub liveness: LivenessSection,
-    /// Bounds of everything that waits.
+    /// Limits on queues and pending work.
     pub limits: LimitsSection,
     /// The port's clock.
     pub clock: PortClock,
-    /// Where the port is: a name of the IANA time zone database.
+    /// The port's IANA time zone name.
     pub time_zone: String,
-    /// What the node writes about itself.
+    /// Diagnostic logging settings.
     pub log: LogSection,
-    /// Where figures and traces go, if anywhere.
+    /// The destination for metrics and traces, if any.
     pub telemetry: Option<TelemetrySection>,
-    /// Who this node is, if it has a certificate.
+    /// The node's TLS identity, if it has a certificate.
     pub tls: Option<TlsSection>,
-    /// Who is made an administrator.
+    /// The name to grant the administrator role to.
     pub administrator: Option<Name>,
-    /// How people log in.
+    /// User login settings.
     pub login: LoginSection,
-    /// The port's archive, if it has one.
+    /// The object store for archived readings, if any.
     pub archive: Option<ArchiveSection>,
     /// The port's cost rates.
     pub costs: CostsSection,
     /// The port's shifts.
     pub shifts: ShiftsSection,
-    /// When a visit is overdue.
+    /// The time limits after which a visit is overdue.
     pub visits: VisitsSection,
-    /// How goods descriptions are checked.
+    /// Settings for checking goods descriptions.
     pub goods: GoodsSection,
-    /// Where webhooks may deliver.
+    /// The allowed webhook destinations.
     pub webhooks: WebhooksSection,
     /// The servers of external algorithms.
     pub model_servers: Vec<ModelServerSection>,
-    /// The outside witnesses of the log.
+    /// The external witnesses that cosign the decision log.
     pub witnesses: Vec<WitnessSection>,
     /// The agencies whose shared watch lists this port may check against.
     pub partners: Vec<PartnerSection>,
-    /// The lanes, ids ascending.
+    /// The lanes, sorted by id.
     pub lanes: Vec<LaneSpec>,
 }
 
 impl NodeConfig {
-    /// The peers that are not this node.
+    /// Returns all peers except this node.
     pub fn others(&self) -> impl Iterator<Item = &Peer> {
         self.cluster.peers.iter().filter(|peer| peer.id != self.node.id)
     }
 
-    /// Where a node is reached.
+    /// Returns the address of `node`, if it is a configured peer.
     pub fn address_of(&self, node: NodeId) -> Option<&PeerAddress> {
         self.cluster
             .peers

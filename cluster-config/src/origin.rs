@@ -1,31 +1,31 @@
-//! Where a value comes from.
+//! Tracks the source of each configuration value.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Where a value, or a key, was written.
+/// The source of a key or value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// Nobody set it.
+    /// The built-in default.
     Default,
     /// The configuration file.
     File {
-        /// The file, as it was named.
+        /// The file path, as given by the caller.
         path: Arc<Path>,
-        /// Line, from 1.
+        /// The 1-based line number.
         line: usize,
-        /// Column in characters, from 1.
+        /// The 1-based column, in characters.
         column: usize,
     },
-    /// The environment variable of this name.
+    /// The environment variable with this name.
     Environment(Arc<str>),
-    /// An override of the command line for this key.
+    /// A command-line override of this key.
     Override(Arc<str>),
 }
 
 impl Origin {
-    /// How a key is written in the layer of this origin, so that a suggestion can be copied.
+    /// Formats `key` in the syntax of this origin's layer, so that users can copy a suggestion verbatim.
     pub(crate) fn spell(&self, key: &str) -> String {
         match self {
             Self::Environment(_) => variable_of(key),
@@ -45,26 +45,26 @@ impl fmt::Display for Origin {
     }
 }
 
-/// One key of the configuration in force.
+/// A key of the effective configuration, with its value and origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting {
-    /// The whole path, such as `lanes[0].devices[1].kind`.
+    /// The full key path, such as `lanes[0].devices[1].kind`.
     pub key: String,
     /// The value as TOML.
     pub value: String,
-    /// Which layer won.
+    /// The layer that supplied the effective value.
     pub origin: Origin,
 }
 
-/// What environment variables of the configuration begin with.
+/// The prefix of configuration environment variables.
 pub(crate) const PREFIX: &str = "PORTCULLIS_";
 
-/// The environment variable that sets a key.
+/// Returns the name of the environment variable that sets `key`.
 pub(crate) fn variable_of(key: &str) -> String {
     format!("{PREFIX}{}", key.replace('.', "__").to_ascii_uppercase())
 }
 
-/// Turns byte offsets of one text into origins.
+/// Maps byte offsets in a file to lines and columns.
 pub(crate) struct Places {
     path: Arc<Path>,
     starts: Vec<usize>,
@@ -86,7 +86,7 @@ impl Places {
     pub(crate) fn at(&self, offset: usize) -> Origin {
         let line = self.starts.partition_point(|start| *start <= offset).max(1);
         let start = self.starts.get(line - 1).copied().unwrap_or(0);
-        // Characters, not bytes: editors count so.
+        // Count characters rather than bytes, as editors do.
         let column = self.text.get(start..offset).map_or(0, |before| before.chars().count()) + 1;
         Origin::File {
             path: Arc::clone(&self.path),

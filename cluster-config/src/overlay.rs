@@ -1,4 +1,5 @@
-//! The layers above the file: environment variables and overrides of the command line, one key each.
+//! Parses environment variables and command-line overrides into configuration layers. Each variable or override sets
+//! one key.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use crate::suggest::unknown;
 use crate::table::{Kind, Table, join};
 use crate::tree::{Field, Fields, Located, Value, locate};
 
-/// Variables that begin like ours but belong to the command line and the tests, and are not keys of the configuration.
+/// Variables with the `PORTCULLIS_` prefix that are used by the CLI and tests and are not configuration keys.
 pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_DEVICE_KEY",
     "PORTCULLIS_ENDPOINT",
@@ -34,15 +35,15 @@ pub const OTHER_VARIABLES: &[&str] = &[
     "PORTCULLIS_TOKEN",
 ];
 
-/// The variables of this process that begin with `PORTCULLIS_`. A value that is not UTF-8 is taken as near as possible,
-/// so that it is refused with its name; `std::env::vars` would panic.
+/// Returns this process's environment variables that start with `PORTCULLIS_`. Non-UTF-8 values are converted lossily,
+/// so that validation can reject them by name. `std::env::vars` would panic on them.
 pub fn environment() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.to_string_lossy().into_owned())))
         .filter(|(name, _)| name.starts_with(PREFIX))
 }
 
-/// The layer of the environment. Variables that do not begin with `PORTCULLIS_` are not ours.
+/// Builds the environment layer, ignoring variables that do not start with `PORTCULLIS_`.
 pub(crate) fn from_environment(
     variables: impl Iterator<Item = (String, String)>,
     problems: &mut Vec<Problem>,
@@ -52,14 +53,14 @@ pub(crate) fn from_environment(
         .map(|name| name[PREFIX.len()..].to_ascii_lowercase())
         .collect();
     let others: Vec<&str> = others.iter().map(String::as_str).collect();
-    // Sorted, so that the same environment gives the same answer.
+    // Sort the variables to make the result deterministic.
     let variables: BTreeMap<String, String> = variables.collect();
     let mut layer = Fields::new();
     for (variable, text) in &variables {
         let Some(name) = variable.strip_prefix(PREFIX) else {
             continue;
         };
-        // Compose's is a port number; the one that Kubernetes adds is an address.
+        // Ignore `PORTCULLIS_PORT` from Docker Compose, which is a port number. Kubernetes sets it to an address.
         let of_compose = name == "PORT" && text.parse::<u16>().is_ok();
         if OTHER_VARIABLES.contains(&variable.as_str()) || of_compose {
             continue;
@@ -83,7 +84,7 @@ pub(crate) fn from_environment(
     layer
 }
 
-/// What is wrong with the name itself, whichever key it means.
+/// Returns an error message if the variable name contains lower case or appears to be injected by Kubernetes.
 fn misnamed(name: &str) -> Option<String> {
     if name.chars().any(|c| c.is_ascii_lowercase()) {
         return Some(format!(
@@ -105,7 +106,7 @@ fn misnamed(name: &str) -> Option<String> {
     None
 }
 
-/// The layer of the command line: `key=value`, later ones over earlier ones.
+/// Builds the command-line layer from `key=value` pairs. Later pairs override earlier ones.
 pub(crate) fn from_overrides(overrides: &[String], problems: &mut Vec<Problem>) -> Fields {
     let mut layer = Fields::new();
     for text in overrides {
@@ -127,7 +128,7 @@ pub(crate) fn from_overrides(overrides: &[String], problems: &mut Vec<Problem>) 
     layer
 }
 
-/// A layer of one key.
+/// Builds a layer that sets only `key`.
 fn entry(key: &str, text: &str, origin: &Origin, others: &[&str]) -> Result<Fields, Problem> {
     let names: Vec<&str> = key.split('.').collect();
     let value = value_at(&FILE, "", &names, text, origin, others)?;
@@ -147,7 +148,7 @@ fn entry(key: &str, text: &str, origin: &Origin, others: &[&str]) -> Result<Fiel
     }
 }
 
-/// Walks down the schema, then reads the text as the kind that is expected there.
+/// Follows `names` through the schema, then parses `text` as the type of that key.
 fn value_at(
     table: &'static Table,
     path: &str,
@@ -199,8 +200,8 @@ fn value_at(
     }
 }
 
-/// Text is taken as it stands, with or without quotes; everything else is TOML. What is no TOML stays text, so that the
-/// check of types speaks; only for lists the parser knows better what is wrong.
+/// Parses `text` as a value of `kind`. Strings may be quoted or unquoted, and all other kinds are TOML. Invalid TOML is
+/// returned as a string so that the type check reports it, except for lists, where the parser's error is more helpful.
 fn read(kind: Kind, text: &str, origin: &Origin) -> Result<Located, String> {
     let place = |_: std::ops::Range<usize>| origin.clone();
     let plain = || Located {

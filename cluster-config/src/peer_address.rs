@@ -1,4 +1,4 @@
-//! Where a peer is reached: `host:port`, checked but not resolved, since names may move while a node runs.
+//! A peer's `host:port` address. It is validated but not resolved, because DNS records can change while a node runs.
 
 use std::fmt;
 use std::net::{Ipv6Addr, SocketAddr};
@@ -14,12 +14,12 @@ pub struct PeerAddress {
 }
 
 impl PeerAddress {
-    /// A name, an IPv4 address, or an IPv6 address in brackets.
+    /// Returns the host name, IPv4 address or bracketed IPv6 address.
     pub fn host(&self) -> &str {
         &self.host
     }
 
-    /// The port, never 0.
+    /// Returns the port, which is never 0.
     pub fn port(&self) -> u16 {
         self.port
     }

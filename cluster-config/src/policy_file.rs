@@ -1,16 +1,16 @@
-//! A policy as a TOML file: how one is kept, read by people, compared and handed to the cluster.
+//! The TOML format in which policies are stored, reviewed, compared and submitted to a cluster.
 //!
 //! ```toml
 //! name = "calm"
 //! algorithm = 1
 //! passes_max = 8
-//! image_model = "0b7c..."            # the learned model that weighs X-ray images, 64 digits; may be left out
+//! image_model = "0b7c..."            # optional: digest of the X-ray image model, 64 hex digits
 //! required = [{ modality = "radiation", scope = "every", degraded_is_enough = true, otherwise = "review" }]
 //! findings = [{ code = "NEUTRON_ALARM", tier = "exam" }]
 //! calibration = [{ score = -50000, ppm = 10 }, { score = 0, ppm = 500000 }]
-//! [coefficients]                     # thousandths of a modality's weight that count
+//! [coefficients]                     # scale factor for each modality's weight, in thousandths
 //! manifest = 1000
-//! [families.narcotics]               # milli-decibans of posterior odds; one for each family
+//! [families.narcotics]               # milli-decibans of posterior odds; one table per family
 //! prior = -24000
 //! review = -10000
 //! exam = 5000
@@ -20,47 +20,47 @@
 //! least_samples = 5
 //! release_margin = 14000
 //! exam_margin = 6000
-//! [manifest_models]                  # for which families a learned model weighs the manifest; may be left out
-//! narcotics = "5f1d..."              # its digest, 64 digits
-//! [[two_officers]]                   # rulings that two officers have to agree on; may be left out
+//! [manifest_models]                  # optional: trained models that score the manifest, by family
+//! narcotics = "5f1d..."              # model digest, 64 hex digits
+//! [[two_officers]]                   # optional: rulings that need four-eyes approval
 //! concluded = "exam"
 //! ruling = "release"
-//! [look_again]                       # before an officer has to decide; may be left out
+//! [look_again]                       # optional: rescan before referring a case to an officer
 //! with = "radiography_above"
-//! from = -20000                      # milli-decibans of posterior odds
-//! lowers = 1500                      # what is reviewed afterwards
+//! from = -20000                      # rescan threshold, in milli-decibans of posterior odds
+//! lowers = 1500                      # reduction of the review thresholds after a rescan
 //! makes_up_for = "radiography"
 //! wait_s = 900
-//! [exchange_rates]                   # may be left out
+//! [exchange_rates]                   # optional
 //! base = "EUR"
 //! rates = [{ currency = "USD", from = 2026-01-01, to = 2026-01-31, per_base = 1.08 }]
-//! [selection]                        # which containers are scanned; without it, all are. Only `budget` is required
+//! [selection]                        # if omitted, all containers are scanned. Only `budget` is required
 //! budget = 5.0                       # percent of all containers, including both random samples
 //! random_scan = 0.5
 //! random_examination = 0.5
 //! passive = ["radiation"]            # sensors that every container passes
 //! check_from = 9000                  # milli-decibans above the base rate; likewise scan_from and examine_from
 //! find_rate = 10.0                   # percent of examinations that find something
-//! history = 1000                     # thousandths of the weight of a trader's history that count
-//! [image_review]                     # which X-ray images an analyst reads before a release; without it, none
+//! history = 1000                     # scale factor for the weight of a trader's history, in thousandths
+//! [image_review]                     # X-ray images that need an analyst's review before release (default: none)
 //! share = 10.0                       # percent, at random; 100 for all
 //! score_from = -16000                # milli-decibans of posterior odds
 //! rules = ["reefers"]                # names of targeting rules
 //! second_read = 5.0                  # percent that another analyst reads again
 //! timeout_s = 600
 //! overdue_s = 3600
-//! [differences]                      # what follows when reports differ; may be left out
+//! [differences]                      # optional: responses to discrepancies between reports
 //! seal = "stop"                      # or note, select_again
-//! [sensor_kinds.bio_agent]           # a custom modality; it needs a coefficient. May be left out
+//! [sensor_kinds.bio_agent]           # optional: a custom modality, which also needs a coefficient
 //! families = ["biological"]          # built in, or defined as [families.biological]
 //! calibration = [{ score = 0.1, weight = -5000 }, { score = 0.9, weight = 40000 }]
-//! algorithm = { model = "bio", version = "1", input = "opaque" }   # without it, the devices send scores
-//! [watch]                            # for drift; may be left out. Micro-nats are millionths of a natural logarithm of odds
-//! shift_permille = 250               # of a deviation
+//! algorithm = { model = "bio", version = "1", input = "opaque" }   # if omitted, the devices send scores
+//! [watch]                            # optional: drift detection. A micro-nat is 1e-6 in natural log odds
+//! shift_permille = 250               # shift to detect, in thousandths of a standard deviation
 //! limit = 14150000                   # micro-nats
 //! device_tier = "review"
 //! port_tier = "review"
-//! [watch.weights.radiation]          # milli-decibans, sums over the families; tolls in micro-nats
+//! [watch.weights.radiation]          # milli-decibans, summed over families; tolls (CUSUM allowances) in micro-nats
 //! low = -9000
 //! high = 3000
 //! mean = -3000
@@ -72,9 +72,9 @@
 //! hit = 405465
 //! toll = 5063
 //! ```
-//! `scope` is `every`, `laden`, or the beginning of a commodity code as `hs:3104`. The file says the same as the policy, no more
-//! and no less: what is written reads back as a policy with the same digest, as long as its lists are in the order of
-//! [`Modality::ALL`] and [`ThreatFamily::ALL`], which is the order that reading gives them.
+//! `scope` is `every`, `laden`, or a commodity code prefix such as `hs:3104`. The format is lossless: a policy
+//! round-trips with the same digest, provided that its lists follow the order of [`Modality::ALL`] and
+//! [`ThreatFamily::ALL`]. Parsing always produces that order.
 
 mod differences;
 mod exchange_rates;
@@ -107,46 +107,45 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use watch::WatchEntry;
 
-/// What a scope that names a commodity begins with.
 const COMMODITY: &str = "hs:";
 
-/// The policy that ships for lanes with every detector; it was learned on simulated lanes.
+/// The shipped policy for lanes with every detector, trained on simulated lanes.
 const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 
 /// The policy for a real port with a scan budget of 5 %.
 const SELECTIVE: &str = include_str!("../policies/selective.toml");
 
-/// Their models: what rates manifests for narcotics, and what weighs X-ray images.
+/// The shipped models. The first two score manifests, and the third scores X-ray images.
 const NARCOTICS: &[u8] = include_bytes!("../models/narcotics.model");
 const UNDECLARED: &[u8] = include_bytes!("../models/undeclared.model");
 const IMAGES: &[u8] = include_bytes!("../models/images.model");
 
-/// Why a text is not a policy.
+/// An error in a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PolicyFileError {
-    /// It is no text.
+    /// The file cannot be decoded as text.
     #[error(transparent)]
     Text(NotText),
-    /// It is not TOML, or has a key that is unknown, missing or of another type.
+    /// The file is not valid TOML, or a key is unknown, missing or of the wrong type.
     #[error("{0}")]
     Shape(String),
-    /// A word that is not one of those expected.
+    /// A value is not among those allowed for its key.
     #[error("{key} = {value:?}: expected {expected}")]
     Word {
-        /// The key, with its place in a list.
+        /// The key path, including any list index.
         key: String,
-        /// What stands there.
+        /// The rejected value.
         value: String,
-        /// The words that may.
+        /// A description of the allowed values.
         expected: String,
     },
-    /// It contradicts itself.
+    /// The policy is inconsistent.
     #[error("{0}")]
     Contradiction(String),
 }
 
 impl PolicyFileError {
-    /// Adds an alternative to the expected words.
+    /// Appends an alternative to the list of allowed values.
     fn or(mut self, alternative: &str) -> Self {
         if let Self::Word { expected, .. } = &mut self {
             *expected = format!("{expected}, or {alternative}");
@@ -155,7 +154,7 @@ impl PolicyFileError {
     }
 }
 
-/// A policy in the shape of its file.
+/// The serde representation of a policy file.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PolicyFile {
@@ -243,16 +242,16 @@ struct StoppingEntry {
     exam_margin: i32,
 }
 
-/// Reads a policy, from a text or from the bytes of its file, and checks it.
+/// Parses and validates a policy from a string or from raw file contents.
 ///
 /// # Errors
-/// What is wrong, with line or key; see [`PolicyFileError`].
+/// Returns a [`PolicyFileError`] that identifies the invalid line or key.
 pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, PolicyFileError> {
     let text = text_file::decode(text.as_ref()).map_err(PolicyFileError::Text)?;
     let file: PolicyFile = toml::from_str(&text).map_err(|error| PolicyFileError::Shape(error.to_string()))?;
     let kinds = file.sensor_kinds.iter().map(|(key, entry)| entry.read(key));
     let kinds: Vec<SensorKind> = kinds.collect::<Result<_, _>>()?;
-    // Refused here, because a word that is not a family would otherwise be left out silently.
+    // Validate these keys first, because the code below would silently skip unknown families.
     for key in file.manifest_models.keys() {
         family(&format!("manifest_models.{key}"), key)?;
     }
@@ -370,20 +369,22 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
     Ok(policy)
 }
 
-/// The policy that ships for lanes with every detector: X-ray, radiation spectra, magnetometers, NQR, trace, weighbridge and
-/// camera. It was learned on simulated lanes (`portcullis policy learn --lanes`), so its claims hold for those.
+/// Returns the shipped policy for lanes with every detector: X-ray, radiation spectra, magnetometers, NQR, trace,
+/// weighbridge and camera. It was trained on simulated lanes (`portcullis policy learn --lanes`), so its claimed error
+/// rates apply to those lanes.
 ///
 /// # Errors
-/// Never in a build whose tests pass.
+/// Fails only if the embedded file is invalid, which the tests rule out.
 pub fn all_detectors_policy() -> Result<Policy, PolicyFileError> {
     policy_from_toml(ALL_DETECTORS)
 }
 
-/// The selective policy for a simulated port: it scans 5 % of containers, and decides those like [`all_detectors_policy`].
-/// Unlike `selective.toml`, it has the manifest models and drift baselines of simulated trade.
+/// Returns the selective policy for a simulated port. It scans 5 % of containers and evaluates them like
+/// [`all_detectors_policy`]. Unlike `selective.toml`, it includes the manifest models and drift baselines for simulated
+/// trade.
 ///
 /// # Errors
-/// Never in a build whose tests pass.
+/// Fails only if an embedded file is invalid, which the tests rule out.
 pub fn selective_policy() -> Result<Policy, PolicyFileError> {
     let simulated = all_detectors_policy()?;
     Ok(Policy {
@@ -393,16 +394,16 @@ pub fn selective_policy() -> Result<Policy, PolicyFileError> {
     })
 }
 
-/// The learned models that ship, which the shipped policy names by digest. They were learned from declarations and images of the
-/// simulated port (`portcullis risk train --simulated`, `portcullis risk train-images` and `train-exports`).
+/// Returns the models that the shipped policy references by digest. They were trained on declarations and images from
+/// the simulated port (`portcullis risk train --simulated`, `portcullis risk train-images` and `train-exports`).
 pub fn shipped_models() -> [&'static [u8]; 3] {
     [NARCOTICS, UNDECLARED, IMAGES]
 }
 
-/// Writes a policy.
+/// Serialises a policy as TOML.
 ///
 /// # Errors
-/// Never for a policy that [`Policy::check`] accepts.
+/// Does not fail for a policy that passes [`Policy::check`].
 pub fn policy_to_toml(policy: &Policy) -> Result<String, PolicyFileError> {
     toml::to_string(&PolicyFile::from(policy)).map_err(|error| PolicyFileError::Shape(error.to_string()))
 }
@@ -505,7 +506,7 @@ fn modality(key: &str, word: &str) -> Result<Modality, PolicyFileError> {
     found.ok_or_else(|| unknown(key, word, Modality::ALL.map(Modality::as_str)))
 }
 
-/// A built-in modality, or one of the file's own sensor kinds.
+/// Parses a built-in modality or a sensor kind defined in the same file.
 fn any_modality(key: &str, word: &str, kinds: &[SensorKind]) -> Result<Modality, PolicyFileError> {
     match kinds.iter().find(|kind| kind.name.as_str() == word) {
         Some(kind) => Ok(kind.modality()),
@@ -586,18 +587,19 @@ mod tests {
         for modality in Modality::ALL {
             assert!(policy.permille(modality) > 0, "{modality}");
         }
-        // What the first policy reviews by itself stays so, but for harmless ions that look like a substance: there the weight decides.
+        // The initial policy's finding rules carry over, except for `SubstanceFound`. Harmless ions can mimic a
+        // substance, so that finding is judged by its weight.
         let by_weight = |rule: &&FindingRule| rule.code == FindingCode::SubstanceFound;
         let first = Policy::first().findings;
         assert!(first.iter().any(|rule| by_weight(&rule)));
         for rule in first.iter().filter(|rule| !by_weight(rule)) {
             assert!(policy.findings.contains(rule), "{rule:?}");
         }
-        assert!(policy.watch.is_some(), "a learned policy says what is usual");
+        assert!(policy.watch.is_some(), "a trained policy must have drift baselines");
         let shipped = shipped_models().map(Digest::of);
         let named = policy.manifest_models.iter().map(|one| one.model);
         let named: Vec<Digest> = named.chain(policy.image_model).collect();
-        assert_eq!(named, shipped, "the models that it names ship with it");
+        assert_eq!(named, shipped, "the referenced models must be shipped");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The reference of all keys, made from the schema.
+//! Generates the configuration reference from the schema.
 
 use std::fmt::Write as _;
 
@@ -7,7 +7,7 @@ use crate::overlay::OTHER_VARIABLES;
 use crate::schema::FILE;
 use crate::table::{Kind, Preset, Table};
 
-/// `docs/reference/configuration.md`, as it must be.
+/// Returns the expected contents of `docs/reference/configuration.md`.
 #[must_use]
 pub fn reference() -> String {
     let mut text = String::from(INTRODUCTION);

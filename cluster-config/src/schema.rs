@@ -1,6 +1,8 @@
-//! All configuration keys, one module per section: the source of range checks, suggestions and `docs/reference/configuration.md`.
+//! Declares all configuration keys, with one module per section. Range checks, key suggestions and
+//! `docs/reference/configuration.md` are derived from these declarations.
 //!
-//! A module declares its keys with the macros of [`crate::macros`], and has the checks that a range cannot express.
+//! Each module declares its keys with the macros in [`crate::macros`] and implements any validation beyond range
+//! checks.
 
 pub(crate) mod access;
 pub(crate) mod archive;
@@ -26,7 +28,7 @@ pub(crate) mod witnesses;
 
 use crate::table::{Key, Kind, Preset, Table};
 
-/// The root table. Its order is that of the reference.
+/// The root table. The configuration reference lists the sections in this order.
 pub(crate) static FILE: Table = Table {
     heading: "",
     about: "",
@@ -64,7 +66,7 @@ const fn table(name: &'static str, table: &'static Table) -> Key {
     }
 }
 
-/// A list of tables; `empty` says what an empty list means.
+/// Declares a list of tables. `empty` describes the meaning of an empty list.
 const fn list(name: &'static str, table: &'static Table, empty: &'static str) -> Key {
     Key {
         name,

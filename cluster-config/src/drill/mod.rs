@@ -1,4 +1,5 @@
-//! Drills as files: what a cluster does to itself, to whom, and what has to hold meanwhile.
+//! Drill definitions. A drill file lists the faults to inject into a cluster, their target nodes, and the invariants
+//! that must hold.
 
 mod read;
 
@@ -12,72 +13,72 @@ pub use self::read::{DrillFileError, drill_from_toml};
 /// The kinds of alarms that faults can raise.
 pub const FAULT_ALARMS: [&str; 4] = ["node", "clock", "disk", "lane"];
 
-/// A drill.
+/// A parsed and validated drill file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DrillFile {
-    /// What it is called.
+    /// The drill's name.
     pub name: String,
-    /// What it shows, for people.
+    /// A human-readable description of what the drill demonstrates.
     pub about: String,
-    /// What is done to nodes, by when it begins.
+    /// The faults to inject, sorted by start time.
     pub faults: Vec<PlannedFault>,
-    /// Simulated containers on lanes of their own.
+    /// Simulated container traffic on dedicated lanes.
     pub lanes: Option<SimulatedLanes>,
-    /// Whether it runs the faults of a simulated scanner's gateway, in place of `faults` and `lanes`.
+    /// Whether to inject faults into a simulated scanner's gateway, instead of using `faults` and `lanes`.
     pub gateway: bool,
-    /// What is written meanwhile.
+    /// The write load generated during the drill.
     pub load: Load,
-    /// How the cluster has to be before the first fault, and after the last.
+    /// The steady state required before the first fault and after the last.
     pub steady: Steady,
-    /// When everything is taken back.
+    /// The conditions for aborting the drill and reverting its faults.
     pub guards: Guards,
-    /// What has to hold.
+    /// The invariants that must hold.
     pub holds: Holds,
-    /// Its text, which goes into the decision log.
+    /// The source text, which is recorded in the decision log.
     pub text: String,
 }
 
-/// Simulated containers that come to simulated lanes while a drill is under way.
+/// The traffic sent through simulated lanes during a drill.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SimulatedLanes {
-    /// How many.
+    /// The number of simulated containers.
     pub containers: u32,
-    /// What a detector of each lane does wrong.
+    /// The detector that misbehaves on each lane, and its fault.
     pub wrong: Option<(Modality, Wrong)>,
-    /// A simulated officer rules on each container.
+    /// Whether a simulated officer rules on each container.
     pub officer: bool,
 }
 
-/// What a detector does wrong.
+/// A fault injected into a simulated detector.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Wrong {
-    /// It measures nothing, and says after each pass that it is done.
+    /// Sends no readings, but reports the end of each pass.
     Silent,
-    /// What it sends is signed by somebody else.
+    /// Signs its readings with the wrong key.
     Forging,
-    /// It sends what was measured before it was started.
+    /// Sends readings that were captured before the detector was started.
     Replaying,
-    /// It sends everything many times over, as new.
+    /// Sends each measurement many times, each time as a new reading.
     Flooding,
 }
 
 /// One fault of a drill.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlannedFault {
-    /// What is done.
+    /// The fault to inject.
     pub does: Does,
-    /// To whom.
+    /// The target node or nodes.
     pub on: On,
-    /// So long after the drill has begun.
+    /// The delay from the start of the drill.
     pub after: Duration,
-    /// And not before this happens on a simulated lane.
+    /// An event on a simulated lane that the fault waits for, in addition to `after`.
     pub during: Option<Moment>,
-    /// For so long. Nothing for a process that ends.
+    /// The duration of the fault. Zero for faults that terminate the process.
     pub lasts: Duration,
 }
 
-/// What a fault can wait for.
+/// An event on a simulated lane that can trigger a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
@@ -87,44 +88,44 @@ pub enum Moment {
     Ruling,
 }
 
-/// What is done to a node.
+/// A fault injected into a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Does {
-    /// It ends at once, and its supervisor starts it again.
+    /// The process exits immediately, and its supervisor restarts it.
     End,
-    /// It stops in order, as for an upgrade, and its supervisor starts it again.
+    /// The process shuts down gracefully, as for an upgrade, and its supervisor restarts it.
     Stop,
-    /// Its disk makes nothing durable. It stops itself, and its supervisor starts it again.
+    /// Disk writes fail to become durable. The node shuts down, and its supervisor restarts it.
     FailingDisk,
-    /// It and the others do not take each other's certificates, as when its own has ended.
+    /// The node and its peers reject each other's certificates, as if the node's certificate had expired.
     CertificateOver,
-    /// It stands still.
+    /// The process is paused.
     Stall,
-    /// Nothing gets from it to the others, nor back.
+    /// The node is partitioned from its peers in both directions.
     CutOff,
-    /// It reaches no other node.
+    /// The node cannot reach its peers.
     Mute,
-    /// No other node reaches it.
+    /// The node's peers cannot reach it.
     Deaf,
-    /// What it asks of the others arrives so much later, milliseconds.
+    /// Requests to peers are delayed by this many milliseconds.
     SlowLink(u32),
-    /// Its disk takes so much longer, milliseconds.
+    /// Disk operations are delayed by this many milliseconds.
     SlowDisk(u32),
-    /// Its disk says that it is full.
+    /// The disk is reported as full.
     FullDisk,
-    /// Its clock is so far off, milliseconds, ahead if positive.
+    /// The clock is skewed by this many milliseconds. Positive values put it ahead.
     ClockOff(i32),
-    /// It deletes its personal data store and ends. Its supervisor starts it again.
+    /// The node deletes its personal data store and exits, and its supervisor restarts it.
     LoseStore,
 }
 
 impl Does {
-    /// Whether the node's process ends, so that somebody has to start it again.
+    /// Returns whether the fault terminates the node's process, which must then be restarted.
     pub fn ends_process(self) -> bool {
         matches!(self, Self::End | Self::Stop | Self::FailingDisk | Self::LoseStore)
     }
 
-    /// Whether the cluster is without the node for a while.
+    /// Returns whether the fault makes the node temporarily unavailable to the cluster.
     pub fn takes_away(self) -> bool {
         !matches!(
             self,
@@ -133,21 +134,21 @@ impl Does {
     }
 }
 
-/// Whom a fault is for, at the moment it begins.
+/// The target of a fault, resolved when the fault starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub enum On {
-    /// The node that leads.
+    /// The Raft leader.
     Leader,
-    /// One that does not.
+    /// A follower.
     Follower,
-    /// The one that runs a simulated lane.
+    /// The node that runs a simulated lane.
     LaneHost,
-    /// All of them at once.
+    /// All nodes simultaneously.
     EveryNode,
-    /// All of them, one after the other.
+    /// All nodes, one at a time.
     EachNode,
-    /// The one of this number.
+    /// The node with this id.
     Node(u64),
 }
 
@@ -170,11 +171,11 @@ impl TryFrom<String> for On {
     }
 }
 
-/// What is written while a drill is under way.
+/// The write load generated during a drill.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Load {
-    /// Signs of life a second, at most.
+    /// The maximum number of probe writes per second.
     pub writes_per_s: u32,
 }
 
@@ -184,11 +185,11 @@ impl Default for Load {
     }
 }
 
-/// How a cluster is when nothing is wrong with it.
+/// The steady-state criteria that a healthy cluster must meet.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Steady {
-    /// Half of the writes are acknowledged within this time, milliseconds.
+    /// The maximum median write latency, in milliseconds.
     pub answers_within_ms: u32,
 }
 
@@ -198,11 +199,11 @@ impl Default for Steady {
     }
 }
 
-/// When a drill stops itself, beside what stops every drill.
+/// A drill's abort conditions, in addition to those that apply to every drill.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Guards {
-    /// When nothing is acknowledged for so much longer than has to hold, seconds.
+    /// The drill aborts if an outage exceeds its limit by this many seconds.
     pub patience_s: u32,
 }
 
@@ -212,18 +213,18 @@ impl Default for Guards {
     }
 }
 
-/// What has to hold in a drill, beside that nothing acknowledged is lost.
+/// A drill's invariants, in addition to the invariant that no acknowledged write is lost.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Holds {
-    /// The longest time in which nothing was acknowledged, milliseconds.
+    /// The maximum time without an acknowledged write, in milliseconds.
     pub silent_at_most_ms: u32,
-    /// So long after the last fault every node serves again, seconds.
+    /// The maximum time from the last fault until every node is serving again, in seconds.
     pub back_within_s: u32,
-    /// Kinds of alarms that have to be raised.
+    /// The kinds of alarms that must be raised.
     #[serde(default)]
     pub alarms: Vec<String>,
-    /// The longest that a lane of the port is without a node or one of its devices, seconds.
+    /// The maximum time that any of the port's lanes may lack a node or a device, in seconds.
     #[serde(default = "lane_stands_at_most_s")]
     pub lane_stands_at_most_s: u32,
 }
@@ -236,7 +237,7 @@ macro_rules! shipped {
     ($($name:literal),+ $(,)?) => { &[$(include_str!(concat!("../../drills/", $name, ".toml"))),+] };
 }
 
-/// The drills that ship, as files.
+/// The TOML sources of the built-in drills.
 pub const SHIPPED_DRILLS: &[&str] = shipped![
     "leader-lost",
     "leader-lost-twice",

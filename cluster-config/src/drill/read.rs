@@ -1,4 +1,4 @@
-//! From the text of a file to a drill.
+//! Parses and validates drill files.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use super::{
     Does, DrillFile, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SimulatedLanes, Steady, Wrong,
 };
 
-/// The most faults of one drill.
+/// The maximum number of faults in a drill.
 const FAULTS_MAX: usize = 20;
-/// The most simulated containers.
+/// The maximum number of simulated containers.
 const CONTAINERS_MAX: u32 = 100;
-/// The longest that a drill takes in all, seconds.
+/// The upper bound on a drill's start delays and time limits, in seconds.
 const SECONDS_MAX: u32 = 600;
 
 #[derive(Debug, Deserialize)]
@@ -77,29 +77,29 @@ enum Word {
     ClockOff,
 }
 
-/// Why a file is no drill.
+/// An error in a drill file.
 #[derive(Debug, thiserror::Error)]
 pub enum DrillFileError {
-    /// It is no text.
+    /// The file cannot be decoded as text.
     #[error("{0}")]
     Text(NotText),
-    /// It is no TOML of this shape.
+    /// The file is not valid TOML or does not have the expected structure.
     #[error("{0}")]
     Shape(String),
-    /// A value that cannot be.
+    /// A value is invalid.
     #[error("{key}: {why}")]
     Value {
-        /// Where.
+        /// The key path of the value.
         key: String,
-        /// What is wrong, and what is expected.
+        /// A description of the problem and the expected value.
         why: String,
     },
 }
 
-/// Reads a drill.
+/// Parses and validates a drill file.
 ///
 /// # Errors
-/// What is wrong, with line or key.
+/// Fails if the file is invalid. The error identifies the line or key.
 pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile, DrillFileError> {
     let text = text_file::decode(bytes.as_ref()).map_err(DrillFileError::Text)?;
     let bad = |key: &str, why: String| DrillFileError::Value {
@@ -155,7 +155,7 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
     })
 }
 
-/// What the parts of a file need of each other, and the ranges of its figures.
+/// Checks constraints between sections, and numeric ranges. Errors are `(key, reason)`.
 fn check(shape: &Shape) -> Result<(), (&'static str, String)> {
     let moments: Vec<_> = shape.faults.iter().filter_map(|fault| fault.during).collect();
     let on_lanes = !moments.is_empty() || shape.faults.iter().any(|fault| fault.on == On::LaneHost);

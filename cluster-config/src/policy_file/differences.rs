@@ -1,4 +1,4 @@
-//! The table `[differences]` of a policy's file.
+//! The `[differences]` table of a policy file, which sets the response to each kind of discrepancy between reports.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use portcullis_domain::policy::{Difference, Response};
 
 use super::{PolicyFileError, unknown};
 
-/// The rows, in order of their kinds.
+/// Parses the table into rows sorted by kind.
 pub(super) fn read(table: &BTreeMap<String, String>) -> Result<Vec<(Difference, Response)>, PolicyFileError> {
     let responses = [Response::Note, Response::SelectAgain, Response::Stop].map(Response::as_str);
     let mut rows = Vec::new();

@@ -9,7 +9,7 @@ use super::PolicyFileError;
 
 const EPOCH: Date = date(1970, 1, 1);
 
-/// `[exchange_rates]`.
+/// The `[exchange_rates]` table.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RatesEntry {
@@ -21,7 +21,7 @@ pub(super) struct RatesEntry {
 #[serde(deny_unknown_fields)]
 struct RateEntry {
     currency: String,
-    /// A date, quoted or not.
+    /// A TOML date or a date string.
     from: toml::Value,
     to: toml::Value,
     per_base: f64,
@@ -54,7 +54,7 @@ impl RateEntry {
             };
             let days = text.parse::<Date>().ok().map(|date| (date - EPOCH).get_days());
             let days = days.and_then(|days| u32::try_from(days).ok());
-            // 9999-12-31 is a usual way to write "until further notice".
+            // Clamp rather than reject, because 9999-12-31 commonly means "until further notice".
             days.map(|days| days.min(DAY_MAX))
                 .ok_or_else(|| refuse(key, text, "a date such as 2026-01-31"))
         };

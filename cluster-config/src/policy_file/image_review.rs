@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::PolicyFileError;
 use super::selection::{percent, share_at};
 
-/// `[image_review]`. Keys that are left out take their values from [`ImageReviewPolicy::default`].
+/// The `[image_review]` table. Omitted keys take their values from [`ImageReviewPolicy::default`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ImageReviewEntry {

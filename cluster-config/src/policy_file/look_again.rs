@@ -1,11 +1,11 @@
-//! What a policy's file says about second looks.
+//! The rescan section of a policy file.
 
 use portcullis_domain::rescan::LookAgain;
 use serde::{Deserialize, Serialize};
 
 use super::{PolicyFileError, modality};
 
-/// `[look_again]`.
+/// The `[look_again]` table. See `LookAgain` for the meaning of each key.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LookAgainEntry {

@@ -7,7 +7,7 @@ use super::{PolicyFileError, modality};
 
 const PPM_PER_PERCENT: f64 = CERTAIN_PPM as f64 / 100.0;
 
-/// `[selection]`. Keys that are left out take their values from [`SelectionPolicy::with_budget`].
+/// The `[selection]` table. Omitted keys take their values from [`SelectionPolicy::with_budget`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SelectionEntry {
@@ -68,7 +68,7 @@ impl From<&SelectionPolicy> for SelectionEntry {
     }
 }
 
-/// A percentage in millionths; none if it is outside 0 to 100 or has more than four decimals.
+/// Converts a percentage to parts per million. Returns `None` if it is outside 0 to 100 or has more than four decimals.
 pub fn percent_to_ppm(percent: f64) -> Option<u32> {
     let ppm = (percent * PPM_PER_PERCENT).round();
     ((0.0..=100.0).contains(&percent) && ppm / PPM_PER_PERCENT == percent).then_some(ppm as u32)

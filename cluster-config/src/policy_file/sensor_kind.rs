@@ -31,7 +31,7 @@ pub(super) struct PointEntry {
     weight: i32,
 }
 
-/// An algorithm's input that stands for the readings of the kind's own devices.
+/// The `input` value for an algorithm that consumes readings from the sensor kind's own devices.
 const OPAQUE: &str = "opaque";
 
 pub(super) fn name(key: &str, text: &str) -> Result<CustomName, PolicyFileError> {

@@ -1,4 +1,5 @@
-//! The section of a policy file that says what is watched for drift.
+//! The `[watch]` section of a policy file, which configures drift detection. A `toll` is the allowance of a CUSUM
+//! chart.
 
 use std::collections::BTreeMap;
 

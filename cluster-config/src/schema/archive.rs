@@ -15,14 +15,14 @@ section! {
     /// The object store that raw readings are moved to.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct ArchiveSection {
-        /// Which store, and where in it.
+        /// The URL of the store, including the path within it.
         pub url: String {
             Text, Absent("no archive"),
             "`file:///srv/readings` for an existing directory, `s3://bucket/path`, `az://container/path` or \
              `gs://bucket/path`.",
             custom Option<String> = |archive| Some(archive.url.clone()),
         }
-        /// Where a store that speaks like Amazon S3 is reached.
+        /// The endpoint of an S3-compatible store.
         pub endpoint: Option<String> {
             Text, Absent("Amazon S3"),
             "Endpoint of an S3-compatible store, such as `https://objects.port.example:9000`.",

@@ -16,26 +16,26 @@ section! {
     /// The cluster that the node belongs to.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct ClusterSection {
-        /// For people.
+        /// The display name.
         pub name: String {
             Text, Value("\"portcullis\""),
             "Display name: 1 to 64 letters, digits, `-`, `_` or `.`. The cluster is identified by `id`, not by this \
              name.",
         }
-        /// The id that it must have; `None` to found one, or to learn it.
+        /// The expected cluster id. If `None`, the id is generated at bootstrap or received from the cluster.
         pub id: Option<ClusterId> {
             Text, Absent("generated at random on bootstrap; other nodes receive it"),
             "Cluster id, 16 bytes in hex. Required with several `peers`, and the same on each, so that they recognise \
              each other before bootstrap. A node refuses a cluster or data directory with a different id.",
             custom Option<String> = |cluster| cluster.id.map(|id| id.to_string()),
         }
-        /// This node founds the cluster if its data directory is empty.
+        /// Whether this node bootstraps the cluster if its data directory is empty.
         pub bootstrap: bool {
             Bool, Value("false"),
             "True on exactly one node, which bootstraps the cluster if its data directory is empty and is an ordinary \
              node afterwards. Off by default, because two such nodes would create two clusters.",
         }
-        /// The nodes that found the cluster, this one included, ids ascending. Only this one if it joins.
+        /// The initial members, including this node, sorted by id. A joining node lists only itself.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub peers: Vec<Peer> {
             Tables(&PEERS), Absent("a single-node cluster at `node.listen`"),
@@ -43,7 +43,7 @@ section! {
              update this list when nodes join or leave.",
             custom Vec<PeerShape> = |cluster| written_peers(cluster),
         }
-        /// Nodes of a running cluster that this one asks to be taken in.
+        /// Addresses of nodes in a running cluster that this node sends its join request to.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub join: Vec<PeerAddress> {
             Texts, Value("[]"),
@@ -51,17 +51,17 @@ section! {
              `peers`, and also `node.id`, which the cluster assigns. Ignored once the node is a member.",
             custom Vec<String> = |cluster| cluster.join.iter().map(ToString::to_string).collect(),
         }
-        /// This node joins as a standby.
+        /// Whether this node joins as a standby.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub standby: bool {
             Bool, Value("false"),
             "Join as a standby, which receives all data and never votes or runs actors. Needs `join`. Ignored once the \
              node is a member: `cluster promote` and `cluster demote` change its role.",
         }
-        /// UN/LOCODEs of the port, in capitals.
+        /// The port's UN/LOCODEs, in upper case.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub locodes: Vec<String> {
-            Texts, Absent("every port is taken for this one"),
+            Texts, Absent("any port code is accepted"),
             "UN/LOCODEs of this port, such as `[\"NLRTM\"]`. A BAPLIE or CUSCAR skips the containers for other ports, \
              and a COARRI from another port is refused.",
             custom Vec<String> = |cluster| cluster.locodes.clone(),
@@ -75,15 +75,15 @@ section! {
 
     struct PeerShape;
 
-    /// A node of the cluster and where it is reached.
+    /// A cluster member and its address.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct Peer {
-        /// Its number.
+        /// The node id.
         pub id: NodeId {
             Integer(1, i64::MAX), Required,
             "Node id. Never reuse it for another machine.",
         }
-        /// Where its gRPC is reached.
+        /// The node's gRPC address.
         pub address: PeerAddress {
             Text, Required,
             "The node's gRPC address as `host:port`, with an IPv6 address in brackets.",

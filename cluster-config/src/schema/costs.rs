@@ -12,59 +12,59 @@ table! {
         "The port's own cost rates, for `portcullis report kpi`. The node that computes a report uses its rates, so \
          set the same on every node.";
 
-    /// What screening costs. A rate that is not set counts as zero.
+    /// The cost rates of screening. Unset rates count as zero.
     #[derive(Debug, Clone, Default, PartialEq)]
     pub struct CostsSection {
-        /// The ISO 4217 code of all rates; none if no rate is set.
+        /// The ISO 4217 currency code of all rates. May be `None` only if no rate is set.
         pub currency: Option<String> {
             Text, Absent("the report has no costs"),
             "ISO 4217 code of all rates, such as `EUR`.",
         }
-        /// An hour of an open lane.
+        /// The cost per hour that a lane is open.
         pub lane_hour: Option<f64> {
             Factor(RATE_MAX), Absent("no cost"),
-            "An hour of an open lane, with its staff and depreciation.",
+            "Cost per hour that a lane is open, including staff and depreciation.",
         }
-        /// A scanned container.
+        /// The cost per scanned container.
         pub scan: Option<f64> {
             Factor(RATE_MAX), Absent("no cost"),
-            "A scanned container, on top of the lane's hours.",
+            "Cost per scanned container, on top of `lane_hour`.",
         }
-        /// An officer's ruling.
+        /// The cost per ruling by an officer.
         pub ruling: Option<f64> {
             Factor(RATE_MAX), Absent("no cost"),
-            "An officer's ruling.",
+            "Cost per decision by an officer.",
         }
-        /// An examined container.
+        /// The cost per examined container.
         pub examination: Option<f64> {
             Factor(RATE_MAX), Absent("no cost"),
-            "An examined container.",
+            "Cost per examined container.",
         }
-        /// An hour of an examination's recorded duration.
+        /// The cost per recorded hour of an examination.
         pub examination_hour: Option<f64> {
             Factor(RATE_MAX), Absent("no cost"),
-            "An hour of an examination's recorded duration, on top of `examination`.",
+            "Cost per recorded hour of an examination, on top of `examination`.",
         }
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         sensors: Vec<SensorCost> {
             Tables(&SENSOR_COSTS), Absent("all lanes cost the same"),
-            "What sensors add to the cost of a lane.",
+            "Additional lane costs by sensor kind.",
         }
     }
 }
 
 table! {
-    static SENSOR_COSTS = "[[costs.sensors]]", "What a kind of sensor adds to the cost of each lane that has it.";
+    static SENSOR_COSTS = "[[costs.sensors]]", "The additional cost for each lane that has a given kind of sensor.";
 
     #[derive(Debug, Clone, PartialEq)]
     struct SensorCost {
         kind: String {
             Text, Required,
-            "As in `lanes.devices`, such as `nqr` or `custom:NAME`.",
+            "Sensor kind as in `lanes.devices`, such as `nqr` or `custom:NAME`.",
         }
         hour: f64 {
             Factor(RATE_MAX), Required,
-            "Its cost for an hour of an open lane.",
+            "Cost of the sensor per hour that its lane is open.",
         }
     }
 }
@@ -73,13 +73,13 @@ impl SensorCost {
     fn modality(&self) -> Result<Modality, String> {
         match self.kind.parse::<DeviceKind>().map_err(|error| error.why)? {
             DeviceKind::Sensor(modality) => Ok(modality),
-            DeviceKind::Controller => Err("a controller is no sensor; include it in `costs.lane_hour`".to_owned()),
+            DeviceKind::Controller => Err("a controller is not a sensor; include it in `costs.lane_hour`".to_owned()),
         }
     }
 }
 
 impl CostsSection {
-    /// What each kind of sensor adds to an hour of an open lane.
+    /// Returns each sensor kind's additional cost per hour that a lane is open.
     pub fn sensor_hours(&self) -> Vec<(Modality, f64)> {
         let each = self.sensors.iter();
         each.filter_map(|one| Some((one.modality().ok()?, one.hour))).collect()
@@ -89,7 +89,7 @@ impl CostsSection {
         *self == Self::default()
     }
 
-    /// An error has the invalid key and the reason.
+    /// Validates the currency and sensor kinds. Errors are `(key, reason)`.
     pub(crate) fn check(&self) -> Result<(), (String, String)> {
         let is_code = |code: &str| code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase());
         if !self.is_empty() && !self.currency.as_deref().is_some_and(is_code) {

@@ -1,4 +1,4 @@
-//! Heartbeats between nodes: who is there, how far, how loaded, with which log.
+//! Heartbeats between nodes, which report liveness, replication progress, load and decision log roots.
 
 use portcullis_domain::id::{
     BootId, ClusterId, CommandNo, DeviceId, Digest, Incarnation, LABEL_MAX, NodeId, Timestamp,
@@ -14,125 +14,125 @@ use crate::invalid::{self, InvalidField, Within};
 
 const CHECKPOINTS_MAX: usize = 16;
 const ADDRESS_MAX: usize = 261;
-/// The devices of a thousand lanes.
+/// Enough for the devices of 1,000 lanes.
 const ABSENT_MAX: usize = 32_768;
 
-/// A heartbeat.
+/// The status that a node periodically sends to its peers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
     /// The sender's cluster.
     pub cluster: ClusterId,
     /// The sender.
     pub node: NodeId,
-    /// Its process.
+    /// The boot id of the sender's process.
     pub boot: BootId,
-    /// The last command that it has applied.
+    /// The last command that the sender applied.
     pub applied: CommandNo,
-    /// Its decision log now.
+    /// The current size and root of the sender's decision log.
     pub head: LogPoint,
     /// Roots at sizes where logs of different length can be compared, newest first.
     pub checkpoints: Vec<LogPoint>,
-    /// The port's clock there.
+    /// The port's clock on the sender.
     pub port_time: Timestamp,
-    /// Its own clock, milliseconds since 1970-01-01T00:00:00Z.
+    /// The sender's system clock, in milliseconds since the Unix epoch.
     pub unix_time_ms: u64,
-    /// What it carries.
+    /// The sender's workload and resource usage.
     pub load: NodeLoad,
-    /// Its Raft term.
+    /// The sender's Raft term.
     pub term: u64,
-    /// It leads.
+    /// Whether the sender is the Raft leader.
     pub leads: bool,
-    /// Where clients reach it, `host:port`.
+    /// The address advertised to clients, as `host:port`.
     pub address: String,
     /// Relative capacity for actors.
     pub capacity: u32,
-    /// The incarnation of its data folder.
+    /// The incarnation of the sender's data directory.
     pub incarnation: Incarnation,
-    /// Highest cluster version it speaks.
+    /// The highest cluster version that the sender supports.
     pub version: u32,
-    /// Where it listens, `host:port`; empty if it does not say.
+    /// The listen address, as `host:port`. Empty if not reported.
     pub listens_on: String,
-    /// Devices of the lanes that it runs which are not attached.
+    /// Devices of the sender's lanes that are not attached.
     pub absent: Vec<DeviceId>,
-    /// How it is doing.
+    /// The sender's health report.
     pub health: NodeHealth,
 }
 
-/// What a node reports about its health. Binaries before 0.3.0 report the default.
+/// A node's health report. Binaries before 0.3.0 report the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NodeHealth {
-    /// Version of its binary.
+    /// The version of the node's binary.
     pub program: String,
-    /// Why it cannot serve; empty if it is ready.
+    /// The reason why the node cannot serve requests. Empty if it is ready.
     pub not_ready: String,
-    /// When its certificate chain expires, milliseconds since 1970.
+    /// The expiry of the node's certificate chain, in milliseconds since the Unix epoch.
     pub certificate_expires_ms: Option<u64>,
-    /// Lost readings that it counts.
+    /// The node's count of lost readings.
     pub readings_lost: u64,
-    /// Its last write to the archive failed.
+    /// Whether the last write to the archive failed.
     pub archive_fails: bool,
-    /// Background tasks that have panicked lately.
+    /// Background tasks that panicked recently.
     pub failing_tasks: Vec<String>,
-    /// The worst fault of each store that has one.
+    /// The most severe fault of each faulty store.
     pub store_faults: Vec<StoreFault>,
-    /// Its replication lag, if it is a standby.
+    /// The replication lag, if the node is a standby.
     pub lag: StandbyLag,
 }
 
-/// A standby has everything that the leader had this long ago, milliseconds. None until its copy was complete once.
+/// A standby's lag behind the leader, in milliseconds. Each value is `None` until the standby has caught up once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct StandbyLag {
-    /// Of the decision log.
+    /// The lag of the decision log.
     pub log_ms: Option<u64>,
-    /// Of personal records and keys.
+    /// The lag of personal records and keys.
     pub personal_ms: Option<u64>,
-    /// Of raw readings.
+    /// The lag of raw readings.
     pub readings_ms: Option<u64>,
 }
 
-/// The decision log at a size.
+/// The root hash of the decision log at a given size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogPoint {
-    /// How many entries.
+    /// The number of entries.
     pub size: u64,
-    /// The root over them.
+    /// The Merkle root of those entries.
     pub root: Digest,
 }
 
-/// What a node carries.
+/// A node's workload and resource usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct NodeLoad {
-    /// Actors it runs.
+    /// The number of running actors.
     pub actors: u32,
-    /// Devices attached to it.
+    /// The number of attached devices.
     pub devices: u32,
-    /// Memory, bytes.
+    /// Memory in use, in bytes.
     pub memory_bytes: u64,
-    /// Free on the disk of its data folder, bytes.
+    /// Free space on the data directory's disk, in bytes.
     pub disk_free_bytes: u64,
-    /// Size of that disk, bytes; 0 if it does not say.
+    /// The size of the data directory's disk in bytes, or 0 if not reported.
     pub disk_bytes: u64,
-    /// The memory that its process may use, bytes; 0 if it does not say.
+    /// The process's memory limit in bytes, or 0 if not reported.
     pub memory_limit_bytes: u64,
 }
 
-/// What the receiver of a heartbeat answers.
+/// The response to a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatAnswer {
-    /// Who answers.
+    /// The responding node.
     pub node: NodeId,
-    /// Its process.
+    /// The boot id of the responder's process.
     pub boot: BootId,
-    /// The port's clock there.
+    /// The port's clock on the responder.
     pub port_time: Timestamp,
-    /// Its own clock, milliseconds since 1970-01-01T00:00:00Z.
+    /// The responder's system clock, in milliseconds since the Unix epoch.
     pub unix_time_ms: u64,
 }
 
-/// Reads a heartbeat.
+/// Decodes a heartbeat.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, InvalidField> {
     let load = heartbeat.load.unwrap_or_default();
     Ok(Heartbeat {
@@ -179,7 +179,7 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
     })
 }
 
-/// Writes a heartbeat.
+/// Encodes a heartbeat.
 pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
     let NodeLoad {
         actors,
@@ -227,10 +227,10 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
     }
 }
 
-/// Reads the answer to a heartbeat.
+/// Decodes a heartbeat response.
 ///
 /// # Errors
-/// When the boot id is missing.
+/// Fails if the boot id is missing.
 pub fn decode_heartbeat_answer(answer: pb::BeatResponse) -> Result<HeartbeatAnswer, InvalidField> {
     Ok(HeartbeatAnswer {
         node: NodeId(answer.node),
@@ -240,7 +240,7 @@ pub fn decode_heartbeat_answer(answer: pb::BeatResponse) -> Result<HeartbeatAnsw
     })
 }
 
-/// Writes the answer to a heartbeat.
+/// Encodes a heartbeat response.
 pub fn encode_heartbeat_answer(answer: &HeartbeatAnswer) -> pb::BeatResponse {
     pb::BeatResponse {
         node: answer.node.0,
@@ -250,7 +250,7 @@ pub fn encode_heartbeat_answer(answer: &HeartbeatAnswer) -> pb::BeatResponse {
     }
 }
 
-/// None for a store of a newer release, whose heartbeats must still count.
+/// Returns `None` for an unknown store, so that heartbeats from a newer release are still accepted.
 fn decode_store_fault(fault: &v1::StoreFault) -> Option<StoreFault> {
     let condition = match fault.condition() {
         v1::StoreCondition::Damaged | v1::StoreCondition::Unspecified => StoreCondition::Damaged,

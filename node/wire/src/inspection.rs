@@ -1,4 +1,4 @@
-//! Inspections as clients see them.
+//! Encodes inspections for API clients, hiding details that the audience may not see.
 
 mod gate;
 mod headline;
@@ -37,16 +37,16 @@ pub use headline::encode_headline;
 pub(crate) use headline::encode_status_headline;
 pub use image_reviews::encode_image_review;
 
-/// How much of an inspection is wanted.
+/// The level of detail at which an inspection is returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum InspectionView {
-    /// Without manifest, evidence and explanation.
+    /// Omits the manifest, evidence and explanation.
     Basic,
-    /// Everything.
+    /// Includes all details.
     Full,
 }
 
-/// Reads how much is wanted; `otherwise` if the client does not say or says what this version does not know.
+/// Decodes the requested view. Returns `fallback` if the value is unspecified or unknown.
 pub fn decode_view(view: i32, otherwise: InspectionView) -> InspectionView {
     match pb::InspectionView::try_from(view) {
         Ok(pb::InspectionView::Basic) => InspectionView::Basic,
@@ -55,7 +55,7 @@ pub fn decode_view(view: i32, otherwise: InspectionView) -> InspectionView {
     }
 }
 
-/// Writes what every reader may know of an inspection: see [`encode_inspection_for`].
+/// Encodes an inspection for the least privileged audience. See [`encode_inspection_for`].
 pub fn encode_inspection(
     inspection: &Inspection,
     policy: Option<&Policy>,
@@ -106,8 +106,8 @@ pub fn encode_with_policy(
     shown
 }
 
-/// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by, or else the active one; without it
-/// there is no explanation and no list of required sensors.
+/// Encodes an inspection as of `now`. `policy` is the policy used for its conclusion, or else the active policy. If
+/// `policy` is `None`, the explanation and the required sensors are omitted.
 pub fn encode_inspection_for(
     audience: Audience,
     inspection: &Inspection,
@@ -116,7 +116,7 @@ pub fn encode_inspection_for(
     now: Timestamp,
 ) -> pb::Inspection {
     let full = view == InspectionView::Full;
-    // A terminal system must not act on the proposal of an observe-only lane.
+    // A terminal system must not act on the recommendation of an observe-only lane.
     let concluded = audience == Audience::Customs || !inspection.rollout.observed;
     let exercise = shown_exercise(inspection);
     let explanation = policy
@@ -195,7 +195,7 @@ pub fn encode_inspection_for(
         air: None,
         simulated_models: Vec::new(),
         instruction: None,
-        // Only the ledger knows whether a release stands.
+        // Only the ledger can determine whether a release is still valid.
         may_leave: (inspection.stage != Stage::Released).then_some(false),
         reports: match full && audience == Audience::Customs {
             true => reports::encode_reports(inspection),
@@ -234,7 +234,8 @@ fn required_sensors(inspection: &Inspection, policy: &Policy) -> Vec<Modality> {
     required.filter(|modality| modality.is_measured()).collect()
 }
 
-/// The reversal of a seizure stands among the rulings, but its reason belongs to an approval.
+/// Encodes an adjudication for `audience`. A seizure reversal is listed among the rulings, but its reason comes from an
+/// approval and is visible only to customs.
 fn shown_adjudication(adjudication: &Adjudication, audience: Audience) -> pb::Adjudication {
     const REVERSED: &str = "seizure reversed";
     let mut shown = encode_adjudication(adjudication);
@@ -244,8 +245,8 @@ fn shown_adjudication(adjudication: &Adjudication, audience: Audience) -> pb::Ad
     shown
 }
 
-/// Writes a verdict that was reached without a cluster as an inspection, which then has no number, stage, times or log entries.
-/// `digest` names the policy that `policy` was derived from.
+/// Encodes a verdict computed without a cluster as an inspection that has no number, stage, timestamps or log entries.
+/// `digest` identifies the policy that `policy` was derived from.
 pub fn encode_verdict(
     policy: &Policy,
     digest: Digest,
@@ -293,7 +294,7 @@ fn encode_second_look(look: &SecondLook) -> pb::SecondLook {
     }
 }
 
-/// What may be known about an exercise: officers are to decide about it as about any other case.
+/// Encodes the exercise, withholding its details while it is undecided so that officers treat it like any other case.
 fn shown_exercise(inspection: &Inspection) -> Option<pb::Exercise> {
     let exercise = Exercise::of(&inspection.findings).filter(|_| inspection.is_known_exercise())?;
     Some(match inspection.is_undecided() {
@@ -320,7 +321,7 @@ fn encode_awaited(awaited: &Awaited) -> pb::Awaited {
     }
 }
 
-/// Writes a piece of evidence that an entry of the log recorded, for this pass and at this time.
+/// Encodes a piece of evidence with the log entry, pass and time at which it was recorded.
 pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo, at: Timestamp) -> pb::Evidence {
     pb::Evidence {
         entry: entry.0,
@@ -356,7 +357,6 @@ pub(crate) fn encode_evidence(evidence: &Evidence, entry: EntryNo, pass: PassNo,
     }
 }
 
-/// Writes a conclusion.
 pub(crate) fn encode_conclusion(conclusion: &Conclusion) -> pb::Conclusion {
     let verdict = &conclusion.verdict;
     pb::Conclusion {
@@ -428,7 +428,7 @@ pub(crate) fn encode_adjudication(adjudication: &Adjudication) -> pb::Adjudicati
     }
 }
 
-/// Writes the sum behind the score of a family.
+/// Encodes the prior and the contributions that add up to a threat family's score.
 pub fn encode_sum(sum: &Sum) -> pb::FamilyExplanation {
     let contribution = |term: &Term| pb::Contribution {
         source: term.source.clone(),

@@ -1,10 +1,10 @@
-//! The instruction of a container.
+//! Encodes the instruction that directs a container to its next step.
 
 use portcullis_domain::instruction::Instruction;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::instruction::Action;
 
-/// Writes an instruction.
+/// Encodes an instruction.
 pub fn encode_instruction(instruction: Instruction) -> pb::Instruction {
     let (action, lane) = match instruction {
         Instruction::GoToLane(lane) => (Action::GoToLane, lane),
@@ -19,7 +19,8 @@ pub fn encode_instruction(instruction: Instruction) -> pb::Instruction {
     }
 }
 
-/// An instruction in English words, such as `go to lane 3`. Terminals parse these from CUSRES messages, so they must not change.
+/// Returns the instruction as English text, such as `go to lane 3`. Terminals parse these strings from CUSRES messages,
+/// so they must not change.
 pub fn instruction_text(instruction: pb::Instruction) -> String {
     match (instruction.action(), instruction.lane) {
         (Action::GoToLane, Some(lane)) => format!("go to lane {lane}"),

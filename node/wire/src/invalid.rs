@@ -1,4 +1,4 @@
-//! What is wrong with a field that a peer sent, and the small readers that all conversions share.
+//! The field validation error, and the validation helpers shared by all decoders.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -7,18 +7,18 @@ use portcullis_domain::id::{BootId, ClusterId, Digest, Timestamp};
 use portcullis_domain::manifest::TEXT_MAX;
 use thiserror::Error;
 
-/// A field that cannot be what it is.
+/// A message field that failed validation.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{field}: {reason}")]
 pub struct InvalidField {
     /// Dotted path within the request, such as `announcement.manifest.goods[3].commodity_code`.
     pub field: String,
-    /// What is wrong, for a person.
+    /// A human-readable description of the problem.
     pub reason: String,
 }
 
 impl InvalidField {
-    /// A field with what is wrong about it.
+    /// Creates an error for `field`.
     pub fn new(field: impl Into<String>, reason: impl Into<String>) -> Self {
         Self {
             field: field.into(),
@@ -26,12 +26,12 @@ impl InvalidField {
         }
     }
 
-    /// A field that has to be there and is not.
+    /// Creates an error for a missing required field.
     pub fn missing(field: impl Into<String>) -> Self {
         Self::new(field, "it is required and missing")
     }
 
-    /// The same, seen from the message that contains it.
+    /// Prefixes the field path with `outer`, the path of the containing message.
     #[must_use]
     pub fn within(mut self, outer: impl Display) -> Self {
         self.field = format!("{outer}.{}", self.field);
@@ -39,7 +39,7 @@ impl InvalidField {
     }
 }
 
-/// Puts the path of the containing message in front of a path.
+/// Prefixes an error's field path with the path of the containing message.
 pub(crate) trait Within<T> {
     fn within(self, outer: impl Display) -> Result<T, InvalidField>;
 }
@@ -50,12 +50,12 @@ impl<T> Within<T> for Result<T, InvalidField> {
     }
 }
 
-/// A message that has to be there.
+/// Unwraps a required field.
 pub(crate) fn required<T>(field: &str, value: Option<T>) -> Result<T, InvalidField> {
     value.ok_or_else(|| InvalidField::missing(field))
 }
 
-/// A text that has a type of its own: a label, an id, a word.
+/// Parses a required string field into a typed value, such as a label, id or keyword.
 pub(crate) fn parse<T>(field: &str, text: &str) -> Result<T, InvalidField>
 where
     T: FromStr,
@@ -68,7 +68,7 @@ where
         .map_err(|error: T::Err| InvalidField::new(field, error.to_string()))
 }
 
-/// A text up to a limit in bytes.
+/// Checks that `text` has at most `max` bytes.
 pub(crate) fn text<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
     if text.len() > max {
         return Err(InvalidField::new(
@@ -79,7 +79,7 @@ pub(crate) fn text<T: From<String>>(field: &str, text: String, max: usize) -> Re
     Ok(text.into())
 }
 
-/// A text of at most `max` characters, in any script.
+/// Checks that `text` has at most `max` Unicode characters.
 pub(crate) fn characters<T: From<String>>(field: &str, text: String, max: usize) -> Result<T, InvalidField> {
     match text.chars().count() {
         count if count > max => Err(InvalidField::new(
@@ -90,7 +90,7 @@ pub(crate) fn characters<T: From<String>>(field: &str, text: String, max: usize)
     }
 }
 
-/// Why a person did something, which has to be said.
+/// Validates the mandatory reason that a user gives for an action.
 pub(crate) fn reason(reason: String) -> Result<String, InvalidField> {
     if reason.trim().is_empty() {
         return Err(InvalidField::missing("reason"));
@@ -98,9 +98,9 @@ pub(crate) fn reason(reason: String) -> Result<String, InvalidField> {
     text("reason", reason, TEXT_MAX)
 }
 
-/// A time on the port's clock.
+/// Decodes a timestamp on the port's clock, rejecting values that appear to be in seconds.
 pub(crate) fn time(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
-    // The seconds of a year after 1973 are the milliseconds of a day in early 1970.
+    // As seconds, these values are dates from 1973 on. As milliseconds, they are dates from 1970 to 1973.
     const SECONDS: std::ops::Range<u64> = 100_000_000..100_000_000_000;
     if SECONDS.contains(&ms) {
         let why = format!("{ms} looks like seconds; give milliseconds since 1970, {ms}000");
@@ -109,7 +109,7 @@ pub(crate) fn time(field: &str, ms: u64) -> Result<Timestamp, InvalidField> {
     Ok(Timestamp(ms))
 }
 
-/// A list up to a limit, element by element.
+/// Decodes a list of at most `max` elements, adding the element's index to the path of any error.
 pub(crate) fn list<A, B>(
     field: &str,
     values: Vec<A>,
@@ -127,7 +127,7 @@ pub(crate) fn list<A, B>(
         .enumerate()
         .map(|(index, value)| {
             each(value).map_err(|mut invalid| {
-                // An element that is itself the value has no field name of its own.
+                // A scalar element has no field name.
                 invalid.field = match invalid.field.as_str() {
                     "" => format!("{field}[{index}]"),
                     inner => format!("{field}[{index}].{inner}"),
@@ -138,24 +138,24 @@ pub(crate) fn list<A, B>(
         .collect()
 }
 
-/// Bytes of a fixed length.
+/// Decodes exactly `N` bytes.
 pub(crate) fn array<const N: usize>(field: &str, bytes: &[u8]) -> Result<[u8; N], InvalidField> {
     bytes
         .try_into()
         .map_err(|_| InvalidField::new(field, format!("it has {} bytes; exactly {N} are needed", bytes.len())))
 }
 
-/// A SHA-256 value.
+/// Decodes a SHA-256 digest.
 pub(crate) fn digest(field: &str, bytes: &[u8]) -> Result<Digest, InvalidField> {
     array(field, bytes).map(Digest)
 }
 
-/// A cluster id of 16 bytes.
+/// Decodes a 16-byte cluster id.
 pub(crate) fn cluster_id(field: &str, bytes: &[u8]) -> Result<ClusterId, InvalidField> {
     array(field, bytes).map(ClusterId)
 }
 
-/// A boot id, which is never zero.
+/// Decodes a boot id, which must be nonzero.
 pub(crate) fn boot(field: &str, boot: u64) -> Result<BootId, InvalidField> {
     match boot {
         0 => Err(InvalidField::missing(field)),
@@ -163,7 +163,7 @@ pub(crate) fn boot(field: &str, boot: u64) -> Result<BootId, InvalidField> {
     }
 }
 
-/// A number that starts at 1, so that 0 is a field that was forgotten.
+/// Checks a number that starts at 1. Zero, the protobuf default, is reported as a missing field.
 pub fn positive<T: PartialEq + From<u8>>(field: &str, value: T) -> Result<T, InvalidField> {
     if value == T::from(0) {
         return Err(InvalidField::missing(field));
@@ -171,7 +171,7 @@ pub fn positive<T: PartialEq + From<u8>>(field: &str, value: T) -> Result<T, Inv
     Ok(value)
 }
 
-/// An enum value that is known and given.
+/// Decodes a required enum field, rejecting unknown values.
 pub(crate) fn known<P, D>(field: &str, value: i32, domain: impl FnOnce(P) -> Option<D>) -> Result<D, InvalidField>
 where
     P: TryFrom<i32>,

@@ -1,4 +1,4 @@
-//! Jobs: their commands, listing and event.
+//! Conversions for job commands, listings and events.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};
@@ -13,7 +13,7 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::rollout::{decode_evaluation, encode_evaluation};
 
-/// The largest training report.
+/// The maximum size of a training report.
 pub const REPORT_BYTES_MAX: usize = 8 << 20;
 
 type Decoded = Result<ExternalCommand, InvalidField>;
@@ -22,10 +22,10 @@ fn command(context: Option<pb::RequestContext>, change: JobChange) -> Decoded {
     Ok(decode_context(context)?.command(ExternalBody::Job(change)))
 }
 
-/// Reads a request for a backup or a test restore.
+/// Decodes a request for a backup or a test restore.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_request_backup(request: pb::RequestBackupRequest) -> Decoded {
     let spec = if request.test_restore {
         JobSpec::TestRestore
@@ -35,10 +35,10 @@ pub fn decode_request_backup(request: pb::RequestBackupRequest) -> Decoded {
     command(request.context, JobChange::Request(spec))
 }
 
-/// Reads a request for training.
+/// Decodes a training request.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_request_training(request: pb::RequestTrainingRequest) -> Decoded {
     let spec = JobSpec::Training {
         hold_rate_ppm: request.hold_rate_ppm,
@@ -47,10 +47,10 @@ pub fn decode_request_training(request: pb::RequestTrainingRequest) -> Decoded {
     command(request.context, JobChange::Request(spec))
 }
 
-/// Reads a cancellation.
+/// Decodes a request to cancel a job.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_cancel_job(request: pb::CancelJobRequest) -> Decoded {
     let kind = invalid::known("kind", request.kind, |kind: pb::JobKind| match kind {
         pb::JobKind::Unspecified => None,
@@ -62,18 +62,18 @@ pub fn decode_cancel_job(request: pb::CancelJobRequest) -> Decoded {
     command(request.context, JobChange::Cancel { job, kind })
 }
 
-/// Reads a change of the backup schedule.
+/// Decodes a change to the backup schedule.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> Decoded {
     command(request.context, JobChange::Schedule(request.nightly))
 }
 
-/// Reads a worker's update. `commit` receives the training report, if there is one, and returns its commitment.
+/// Decodes a worker's update. `commit` receives the training report, if any, and returns its commitment.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8]) -> Digest) -> Decoded {
     let update = match invalid::required("update", request.update)? {
         Update::Claim(true) => JobUpdate::Claim,
@@ -106,7 +106,7 @@ fn decode_result(success: Success, commit: impl FnOnce(&[u8]) -> Digest) -> Resu
     })
 }
 
-/// Writes the jobs that an audience may see.
+/// Encodes the jobs that `audience` may see.
 pub fn encode_jobs(jobs: &Jobs, audience: Audience, now: Timestamp, read_point: pb::ReadPoint) -> pb::ListJobsResponse {
     let visible = jobs
         .newest_first()

@@ -1,5 +1,6 @@
-//! The contents of events as JSON, for clients that do not know the types. Names carry their units; digests are hex; personal
-//! fields are never shown open. What is written here does not change; newer kinds are in the types alone.
+//! Renders event contents as JSON for clients that do not use the typed messages. Keys include their units, digests are
+//! hex, and personal fields never appear in plaintext. The format is frozen: newer event kinds are available only as
+//! typed messages.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Evidence, Modality, Step, ThreatFamily, Weights};
@@ -12,7 +13,8 @@ use portcullis_domain::policy::{Policy, Scope, Watch};
 use portcullis_domain::text::Text;
 use serde_json::{Map, Value, json};
 
-/// Everything about an event but its kind and subjects, as one object; empty for kinds that are newer than this form.
+/// Returns the event's contents, except for its kind and subjects, as a JSON object. The object is empty for event
+/// kinds that are newer than this format.
 pub(crate) fn event_json(event: &Event) -> Value {
     match event {
         Event::Founded { cluster, policy } => json!({
@@ -172,7 +174,7 @@ fn millis(at: Option<Timestamp>) -> Option<u64> {
     at.map(|at| at.0)
 }
 
-/// Milli-decibans by family.
+/// Returns the weight of each threat family, in milli-decibans.
 fn weights_json(weights: Weights) -> Value {
     let by_family: Map<String, Value> = ThreatFamily::ALL
         .into_iter()
@@ -345,7 +347,6 @@ fn lane_json(spec: &LaneSpec) -> Value {
     })
 }
 
-/// A policy, all of it.
 fn policy_json(policy: &Policy) -> Value {
     let mut value = json!({
         "name": policy.name,

@@ -1,13 +1,14 @@
-//! Readings as they are kept: all that one source brought in one pass, in one piece, under its SHA-256.
+//! Converts between stored reading blobs and protobuf messages. A blob holds all readings from one source in one pass
+//! and is addressed by its SHA-256 digest.
 
 use portcullis_domain::codec::{Canonical as _, CodecError, Reader};
 use portcullis_proto::v1 as pb;
 use prost::bytes::Bytes;
 
-/// The readings in a piece that was kept. Copies nothing.
+/// Splits a stored blob into its signed readings without copying.
 ///
 /// # Errors
-/// When the bytes are something else.
+/// Fails if the blob is truncated or has trailing bytes.
 pub fn encode_kept(kept: &Bytes) -> Result<Vec<pb::SignedReading>, CodecError> {
     let from = &mut Reader::new(kept);
     let part = |from: &mut Reader<'_>| {
@@ -26,7 +27,7 @@ pub fn encode_kept(kept: &Bytes) -> Result<Vec<pb::SignedReading>, CodecError> {
     }
 }
 
-/// The piece that readings were kept in: what the digest in the decision log is of.
+/// Rebuilds the stored blob from its readings. The digest in the decision log covers exactly these bytes.
 pub fn decode_kept(readings: &[pb::SignedReading]) -> Vec<u8> {
     let length = |bytes: &Bytes| u32::try_from(bytes.len()).unwrap_or(u32::MAX);
     let mut kept = Vec::new();

@@ -1,4 +1,4 @@
-//! Lanes: their definitions and how they stand.
+//! Conversions for lane definitions and lane status.
 
 use portcullis_domain::drift::{ChartKey, Charts};
 use portcullis_domain::evidence::Modality;
@@ -10,13 +10,13 @@ use portcullis_proto::v1 as pb;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_modality};
 
-/// The most nodes that a lane may name as wired to its hardware.
+/// The maximum number of nodes that a lane may list as wired to its hardware.
 const NODES_MAX: usize = 64;
 
-/// Reads a lane's definition.
+/// Decodes a lane's definition.
 ///
 /// # Errors
-/// Names the first field that cannot be, from the definition: `devices[2].public_key`.
+/// Returns the first invalid field, with a path relative to the definition, such as `devices[2].public_key`.
 pub fn decode_lane_spec(definition: pb::LaneDefinition) -> Result<LaneSpec, InvalidField> {
     let spec = LaneSpec {
         id: LaneId(definition.lane),
@@ -30,7 +30,7 @@ pub fn decode_lane_spec(definition: pb::LaneDefinition) -> Result<LaneSpec, Inva
     Ok(spec)
 }
 
-/// Writes a lane's definition.
+/// Encodes a lane's definition.
 pub fn encode_lane_spec(spec: &LaneSpec) -> pb::LaneDefinition {
     pb::LaneDefinition {
         lane: spec.id.0,
@@ -42,7 +42,8 @@ pub fn encode_lane_spec(spec: &LaneSpec) -> pb::LaneDefinition {
     }
 }
 
-/// Writes a lane as it stands, with its home, how many containers wait at its terminal, and which of its devices are adrift.
+/// Encodes a lane's current state, including the node that runs it, its terminal's queue length and its drifting
+/// devices.
 pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, charts: &Charts) -> pb::Lane {
     let adrift = lane.spec.devices.iter().filter(|device| {
         let chart = ChartKey::Device(device.id.clone());
@@ -59,7 +60,7 @@ pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, char
         epoch: placement.map_or(0, |placement| placement.epoch.0),
         queued,
         adrift: adrift.map(|device| device.id.to_string()).collect(),
-        // Whoever has the log knows.
+        // Filled in by callers that have access to the decision log.
         changed_at_ms: 0,
         reason: String::new(),
         reason_by: String::new(),

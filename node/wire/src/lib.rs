@@ -1,9 +1,11 @@
-//! The only conversions between protobuf and the types of the domain, in both directions.
+//! Converts between protobuf messages and domain types. All such conversions belong in this crate.
 //!
-//! `decode_*` checks: whatever a peer may send becomes a domain value or an [`InvalidField`] that names the field by its
-//! dotted path within the request; nothing panics. `encode_*` cannot fail. [`status`] is the one place where refusals and
-//! failures become gRPC statuses, and where a client of ours reads them back. Events, inspections and alarms are
-//! redacted unless the call site names an [`audience::Audience`].
+//! `decode_*` functions validate untrusted input and never panic. They return a domain value, or an [`InvalidField`]
+//! with the field's dotted path within the request. `encode_*` functions are infallible. Events, inspections and alarms
+//! are redacted unless the caller passes an [`audience::Audience`].
+//!
+//! Start with `invalid` for the shared validation helpers and `lane` for a typical conversion. [`status`] is the only
+//! module that maps refusals and failures to gRPC statuses, and back again for our clients.
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod access;

@@ -1,4 +1,4 @@
-//! Frames of the link between two nodes.
+//! Frames of the node-to-node link, which carries actor messages and relayed device traffic.
 
 use std::time::Duration;
 
@@ -22,126 +22,126 @@ use crate::vocabulary::{
 
 /// The version of this protocol.
 pub const LINK_VERSION: u32 = 1;
-/// How long a message is worth something when its sender does not say.
+/// The default time to live of a message, used if the sender specifies none.
 pub const TTL: Duration = Duration::from_millis(1000);
 
 const TRACEPARENT_MAX: usize = 128;
 const REASON_MAX: usize = 64;
 
-/// One frame.
+/// A frame on the link.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Frame {
-    /// First, in both directions.
+    /// The handshake, which is the first frame in each direction.
     Hello(Hello),
     /// A message to an actor.
     Tell(Tell),
-    /// The receiver may send more.
+    /// Grants the peer flow-control credit to send more frames.
     Credit {
-        /// Of what.
+        /// The traffic class that the credit applies to.
         class: Class,
-        /// How many more.
+        /// The number of additional frames allowed.
         count: u32,
     },
     /// A message was not delivered.
     Nack(Nack),
-    /// A device attached to the sender belongs to a lane of the receiver.
+    /// Starts relaying a device that is attached to the sender but belongs to a lane on the receiver.
     DeviceOpen(DeviceOpen),
-    /// From the device.
+    /// A message from a relayed device to its lane.
     DeviceIn {
-        /// Which attachment.
+        /// The attachment id.
         attachment: u64,
-        /// What.
+        /// The relayed message.
         message: FromDevice,
     },
-    /// To the device.
+    /// A message from a lane to a relayed device.
     DeviceOut {
-        /// Which attachment.
+        /// The attachment id.
         attachment: u64,
-        /// What.
+        /// The relayed message.
         message: ToDevice,
     },
-    /// The attachment is over.
+    /// Closes a device attachment.
     DeviceClose {
-        /// Which attachment.
+        /// The attachment id.
         attachment: u64,
-        /// Why.
+        /// The reason for closing.
         reason: DeviceReason,
     },
 }
 
-/// Who speaks, and to whom.
+/// The handshake, which identifies the sender and the intended receiver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Hello {
-    /// The speaker's cluster.
+    /// The sender's cluster.
     pub cluster: ClusterId,
-    /// The speaker.
+    /// The sender.
     pub node: NodeId,
-    /// Its process.
+    /// The boot id of the sender's process.
     pub boot: BootId,
-    /// Lowest version of this protocol that it speaks.
+    /// The lowest protocol version that the sender supports.
     pub proto_min: u32,
-    /// Highest.
+    /// The highest protocol version that the sender supports.
     pub proto_max: u32,
-    /// The last command that it has applied.
+    /// The last command that the sender applied.
     pub applied: CommandNo,
-    /// The node it believes to speak to.
+    /// The intended receiver.
     pub to: NodeId,
 }
 
-/// A message to an actor.
+/// A one-way message to an actor.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Tell {
-    /// Unique on the stream.
+    /// The message id, unique within the stream.
     pub id: u64,
-    /// How long it is worth something, real time.
+    /// The time to live, in real time.
     pub ttl: Duration,
     /// The message.
     pub envelope: Envelope,
 }
 
-/// What is flow-controlled by itself.
+/// A traffic class. Each class has its own flow control.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Class {
     /// Messages between actors.
     Actor,
-    /// Frames of devices.
+    /// Relayed device frames.
     Device,
 }
 
-/// A message was not delivered.
+/// A negative acknowledgement of an undelivered message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Nack {
-    /// Which.
+    /// The id of the undelivered message.
     pub id: u64,
-    /// Why.
+    /// The reason why delivery failed.
     pub reason: NackReason,
-    /// The epoch that the receiver knows, if any.
+    /// The actor's epoch as known to the receiver, if any.
     pub epoch: Epoch,
 }
 
-/// Why a message was not delivered.
+/// The reason why a message was not delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NackReason {
-    /// The actor does not run there.
+    /// The actor is not running on the receiving node.
     NotHere,
-    /// It runs under another epoch.
+    /// The actor is running under a different epoch.
     OtherEpoch,
-    /// It has no room.
+    /// The receiver has no capacity for the message.
     Overloaded,
-    /// The message came after its time.
+    /// The message's time to live has elapsed.
     Expired,
-    /// It could not be understood.
+    /// The message is malformed.
     Invalid,
 }
 
-/// A relayed device.
+/// A request to start relaying a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceOpen {
-    /// Unique on the stream.
+    /// The attachment id, unique within the stream.
     pub attachment: u64,
-    /// The lane it belongs to.
+    /// The device's lane.
     pub lane: LaneId,
-    /// The lane's placement that the sender knows.
+    /// The epoch of the lane's placement, as known to the sender.
     pub lane_epoch: Epoch,
     /// The device.
     pub device: DeviceId,
@@ -149,10 +149,10 @@ pub struct DeviceOpen {
     pub boot: u64,
 }
 
-/// Reads a frame.
+/// Decodes a frame.
 ///
 /// # Errors
-/// Names the first field that cannot be: `tell.envelope.feature.modality`.
+/// Returns the first invalid field, such as `tell.envelope.feature.modality`.
 pub fn decode_frame(frame: pb::LinkFrame) -> Result<Frame, InvalidField> {
     use pb::link_frame::Frame as Kind;
     Ok(match invalid::required("frame", frame.frame)? {
@@ -212,7 +212,7 @@ pub fn decode_frame(frame: pb::LinkFrame) -> Result<Frame, InvalidField> {
     })
 }
 
-/// Writes a frame.
+/// Encodes a frame.
 pub fn encode_frame(frame: &Frame) -> pb::LinkFrame {
     use pb::link_frame::Frame as Kind;
     let kind = match frame {
@@ -440,7 +440,7 @@ mod tests {
     fn a_message_without_a_time_to_live_gets_the_usual_one() {
         let mut sent = encode_frame(&Frame::Tell(samples::tell()));
         let Some(pb::link_frame::Frame::Tell(tell)) = &mut sent.frame else {
-            panic!("it is a tell")
+            panic!("expected a Tell frame")
         };
         tell.ttl_ms = 0;
         assert!(matches!(decode_frame(sent), Ok(Frame::Tell(tell)) if tell.ttl == TTL));
@@ -478,11 +478,11 @@ mod tests {
         );
         let mut sent = encode_frame(&Frame::Tell(samples::tell()));
         let Some(Kind::Tell(tell)) = &mut sent.frame else {
-            panic!("it is a tell")
+            panic!("expected a Tell frame")
         };
         let envelope = tell.envelope.as_mut().unwrap();
         let Some(pb::link_envelope::Message::Feature(feature)) = &mut envelope.message else {
-            panic!("it is a feature")
+            panic!("expected a Feature message")
         };
         feature.modality = 0;
         assert_eq!(decode_frame(sent).unwrap_err().field, "tell.envelope.feature.modality");

@@ -1,4 +1,4 @@
-//! The signing key of the log.
+//! Decodes requests to rotate the decision log's signing key.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_proto::v1 as pb;
@@ -6,10 +6,10 @@ use portcullis_proto::v1 as pb;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Reads the order to replace the key.
+/// Decodes a key rotation request.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_rotate_log_key(request: pb::RotateLogKeyRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::RetireLogKey {

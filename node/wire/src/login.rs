@@ -1,4 +1,4 @@
-//! Logging in: secrets, links and sessions.
+//! Conversions for login secrets, login links and sessions.
 
 use std::time::Duration;
 
@@ -14,18 +14,18 @@ use crate::access::decode_name;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// How long a link can be used if nobody says, minutes.
+/// The default lifetime of a login link.
 const LINK_MINUTES: u32 = 15;
-/// And at most.
+/// The maximum lifetime of a login link.
 const LINK_MINUTES_MAX: u32 = 7 * 24 * 60;
-/// What is kept of a secret.
+/// Returns the digest that is stored in place of a secret.
 ///
 /// # Errors
-/// Names the field when it is shorter or longer than 32 random bytes are.
+/// Fails if `secret` is not 32 bytes in unpadded base64url.
 pub fn digest_of_secret(field: &str, secret: &str) -> Result<Digest, InvalidField> {
     match URL_SAFE_NO_PAD.decode(secret) {
         Ok(bytes) if bytes.len() == 32 => Ok(Digest::of(secret.as_bytes())),
-        // Not a word of it: errors are written down.
+        // Errors are logged, so the message must not include any part of the secret.
         _ => Err(InvalidField::new(
             field,
             "expected 32 random bytes in base64url (43 characters)",
@@ -33,15 +33,15 @@ pub fn digest_of_secret(field: &str, secret: &str) -> Result<Digest, InvalidFiel
     }
 }
 
-/// Writes random bytes as a secret.
+/// Encodes random bytes as a secret.
 pub fn encode_secret(random: [u8; 32]) -> String {
     URL_SAFE_NO_PAD.encode(random)
 }
 
-/// Reads a request for a link. `port_ms`: how long a real time is on the port's clock.
+/// Decodes a request for a login link. `port_ms` converts a real duration to milliseconds on the port's clock.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_create_login_link(
     request: pb::CreateLoginLinkRequest,
     port_ms: impl Fn(Duration) -> u64,
@@ -65,10 +65,10 @@ pub fn decode_create_login_link(
     }))
 }
 
-/// Reads a request to log somebody out. `own`: whom the caller is.
+/// Decodes a request to log a user out. If the request names no user, it applies to `caller`.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_end_sessions(
     request: pb::EndSessionsRequest,
     own: Option<&Name>,
@@ -90,10 +90,10 @@ pub fn decode_end_sessions(
     Ok((context.command(body), name))
 }
 
-/// Reads the name of a person.
+/// Decodes a name of the form `person/ID`.
 ///
 /// # Errors
-/// Names the field.
+/// Fails if the name is invalid or does not denote a person.
 pub fn decode_person(field: &str, name: &str) -> Result<Name, InvalidField> {
     match decode_name(field, name)? {
         name if name.kind == NameKind::Person => Ok(name),
@@ -104,7 +104,7 @@ pub fn decode_person(field: &str, name: &str) -> Result<Name, InvalidField> {
     }
 }
 
-/// Writes a session.
+/// Encodes a session. `own` marks the caller's own session.
 pub fn encode_session(id: &Digest, session: &Session, own: bool) -> pb::SessionRecord {
     let ms = |at: Timestamp| at.0;
     pb::SessionRecord {
@@ -143,7 +143,7 @@ mod tests {
             decode_create_login_link(request, |real| real.as_secs() * 2000).map_err(|invalid| invalid.field)
         };
         let ExternalBody::MakeLoginLink { lasts_ms, .. } = ask("person/ana", 0).unwrap().body else {
-            panic!("a link")
+            panic!("expected MakeLoginLink")
         };
         assert_eq!(lasts_ms, 15 * 60_000 * 2);
         assert_eq!(ask("system/tos-1", 0).unwrap_err(), "name");

@@ -1,4 +1,4 @@
-//! Learned models: bringing one in, and what the ledger knows about each.
+//! Conversions for uploading and listing trained models.
 
 use std::collections::BTreeSet;
 
@@ -16,25 +16,25 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::encode_family;
 
-/// Reads a request to bring a learned model in.
+/// Decodes a request to add a trained model.
 ///
 /// # Errors
-/// Names the first field that cannot be. Whether anybody can weigh with the bytes is not looked at here.
+/// Returns the first invalid field. Does not check whether the bytes are a usable model.
 pub fn decode_add_model(request: pb::AddModelRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let model = Model::new(&*request.model).map_err(|error| InvalidField::new("model", error.to_string()))?;
     Ok(context.command(ExternalBody::AddModel(model)))
 }
 
-/// Reads which model is asked for.
+/// Decodes the digest of the requested model.
 ///
 /// # Errors
-/// When `sha256` is no digest.
+/// Fails if `sha256` is not a SHA-256 digest.
 pub fn decode_model_digest(sha256: &[u8]) -> Result<Digest, InvalidField> {
     invalid::digest("sha256", sha256)
 }
 
-/// Writes what the ledger knows about one of its models; `name` is what the model says it was learned from.
+/// Encodes the ledger's record of a model. `name` is the model's own description of its training data.
 pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name: String) -> pb::ModelRecord {
     let policy = ledger.policy().map(|(_, policy)| policy);
     let weighs = |family: &ThreatFamily| {
@@ -56,12 +56,13 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
     }
 }
 
-/// The modalities of the evidence that one of the `simulated` models has scored, for `Inspection.simulated_models`.
+/// Returns the modalities whose evidence was scored by one of the `simulated` models, for
+/// `Inspection.simulated_models`.
 pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, simulated: &[Digest]) -> Vec<i32> {
     let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
     let is_in_policy = manifest_models.any(|one| simulated.contains(&one.model));
     let is_simulated = |one: &&pb::Evidence| match one.modality() {
-        // Findings of 0.5.0 lack the mark, so the policy has to tell.
+        // Findings from 0.5.0 lack the `SIMULATED_TRADE` marker, so also check the policy.
         pb::Modality::Manifest => one
             .findings
             .iter()
@@ -70,7 +71,7 @@ pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, sim
                 finding.code == FindingCode::DeclarationWeighed.as_str()
                     && (is_in_policy || finding.detail.contains(SIMULATED_TRADE))
             }),
-        // The interpreter's name ends with the beginning of its model's digest.
+        // The interpreter's name ends with a prefix of its model's digest.
         pb::Modality::Radiography | pb::Modality::RadiographyAbove => one
             .interpreter
             .split_once(':')

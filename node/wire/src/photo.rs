@@ -1,23 +1,23 @@
-//! The photos that the API accepts. The command line checks them in the same way before it sends anything.
+//! Validates photos uploaded through the API. The CLI runs the same checks before uploading.
 
 use crate::invalid::InvalidField;
 
-/// The largest photo, in bytes.
+/// The maximum size of a photo, in bytes.
 pub const PHOTO_BYTES_MAX: usize = 16 << 20;
 
 /// The file format of a photo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PhotoFormat {
-    /// Such as `image/jpeg`.
+    /// The media type, such as `image/jpeg`.
     pub media_type: &'static str,
-    /// Such as `jpg`.
+    /// The file extension, such as `jpg`.
     pub extension: &'static str,
 }
 
-/// Recognises a photo by its signature. The image is not decoded.
+/// Detects a photo's format from its magic bytes, without decoding the image.
 ///
 /// # Errors
-/// When it is too large, or no JPEG, PNG or WebP file.
+/// Fails if the photo is too large or is not a JPEG, PNG or WebP file.
 pub fn photo_format(bytes: &[u8]) -> Result<PhotoFormat, InvalidField> {
     let refused = |why: &str| Err(InvalidField::new("photo", why));
     let (media_type, extension) = match bytes {

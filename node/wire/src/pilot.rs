@@ -1,4 +1,4 @@
-//! Reference results, and the progress of a pilot.
+//! Conversions for a pilot's reference results and progress.
 
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
@@ -10,10 +10,10 @@ use crate::invalid::{self, InvalidField};
 
 const CONTAINERS_LISTED: usize = 200;
 
-/// Reads the results of a request. An outcome of `None` retracts the earlier one.
+/// Decodes a request's reference results. An outcome of `None` retracts the earlier result.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_results(
     results: Vec<pb::ReferenceResult>,
 ) -> Result<Vec<(InspectionNo, Option<ReferenceOutcome>)>, InvalidField> {
@@ -42,7 +42,7 @@ pub(crate) fn encode_outcome(outcome: Option<ReferenceOutcome>) -> pb::Reference
     }
 }
 
-/// A row of a result list, with its visit or its problem.
+/// Encodes a row of a result list, with either its matching visit or the reason why matching failed.
 pub fn encode_row(
     line: u64,
     cells: [String; 3],
@@ -69,7 +69,7 @@ pub fn encode_row(
     }
 }
 
-/// The progress of a pilot.
+/// Encodes the progress of a pilot.
 pub fn encode_progress(progress: Progress, shipments: u64) -> pb::GetPilotProgressResponse {
     pb::GetPilotProgressResponse {
         decided: progress.decided,
@@ -82,7 +82,7 @@ pub fn encode_progress(progress: Progress, shipments: u64) -> pb::GetPilotProgre
     }
 }
 
-/// The containers that enforcement would put under review.
+/// Encodes the containers that enforcement would put under review.
 pub fn encode_enforcement(cases: &[&Inspection]) -> pb::PreviewEnforcementResponse {
     let containers = cases.iter().map(|case| pb::preview_enforcement_response::Container {
         inspection: case.no.0,

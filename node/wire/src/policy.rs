@@ -1,4 +1,4 @@
-//! Policies: all of one, and what the ledger knows about it.
+//! Conversions for policies and their ledger records.
 
 mod image_review;
 
@@ -30,11 +30,11 @@ use crate::vocabulary::{
     encode_custom_family, encode_family, encode_modality, encode_ruling, encode_sensor_kind, encode_tier,
 };
 
-/// Reads a request to bring a policy in and make it the active one.
+/// Decodes a request to add and activate a policy.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path within the request, such as `policy.required[2].otherwise`. Whether the
-/// policy makes sense is the ledger's to say.
+/// Returns the first invalid field with its path within the request, such as `policy.required[2].otherwise`. Semantic
+/// validation of the policy is left to the ledger.
 pub fn decode_activate_policy(request: pb::ActivatePolicyRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let policy = invalid::required("policy", request.policy)?;
@@ -44,10 +44,10 @@ pub fn decode_activate_policy(request: pb::ActivatePolicyRequest) -> Result<Exte
     }))
 }
 
-/// Reads a policy that is tried out: one that could be activated.
+/// Decodes a candidate policy and checks that it is valid for activation.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_tried_policy(policy: Option<pb::Policy>) -> Result<Policy, InvalidField> {
     let policy = decode_policy(invalid::required("policy", policy)?).within("policy")?;
     match policy.check() {
@@ -56,10 +56,10 @@ pub fn decode_tried_policy(policy: Option<pb::Policy>) -> Result<Policy, Invalid
     }
 }
 
-/// Reads which policy is asked for; none for the active one.
+/// Decodes the digest of the requested policy. Returns `None`, meaning the active policy, if the field is empty.
 ///
 /// # Errors
-/// When `sha256` is neither empty nor a digest.
+/// Fails if `sha256` is neither empty nor a SHA-256 digest.
 pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidField> {
     match sha256 {
         [] => Ok(None),
@@ -67,10 +67,10 @@ pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidFiel
     }
 }
 
-/// Reads a policy. What belongs to modalities and families is brought into their order.
+/// Decodes a policy and sorts its per-modality and per-family entries into canonical order.
 ///
 /// # Errors
-/// Names the first field that cannot be, from the policy.
+/// Returns the first invalid field, with a path relative to the policy.
 pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
     if policy.differences_redacted() {
         let why = "this copy lacks its table of differences; get the policy with a customs role";
@@ -209,12 +209,12 @@ fn decode_requirement(one: pb::PolicyRequirement) -> Result<Requirement, Invalid
     })
 }
 
-/// Writes a whole policy, for a request. A response uses [`encode_policy_for`].
+/// Encodes an unredacted policy for a request. For a response, use [`encode_policy_for`].
 pub fn encode_policy(policy: &Policy) -> pb::Policy {
     encode_policy_for(Audience::Customs, policy)
 }
 
-/// Writes as much of a policy as an audience may read.
+/// Encodes the parts of a policy that `audience` may read.
 pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
     let coefficient = |one: &Coefficient| pb::PolicyCoefficient {
         modality: encode_modality(one.modality).into(),
@@ -347,7 +347,7 @@ fn encode_requirement(one: &Requirement) -> pb::PolicyRequirement {
     }
 }
 
-/// Writes what the ledger knows about one of its policies.
+/// Encodes the ledger's record of a policy, including its activation.
 pub fn encode_policy_record(ledger: &Ledger, digest: &Digest, policy: &Policy) -> pb::PolicyRecord {
     pb::PolicyRecord {
         sha256: encode_digest(digest),

@@ -1,4 +1,4 @@
-//! Exercises for image analysts.
+//! Conversions for image analysts' practice exercises.
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::evidence::Modality;
@@ -12,25 +12,25 @@ use crate::casework::encode_mark;
 use crate::invalid::InvalidField;
 use crate::reading::encode_content;
 
-/// The id of the exercise that a seed makes of an inspection's scan.
+/// Returns the id of the exercise generated from an inspection's scan with `seed`.
 pub fn encode_exercise(inspection: InspectionNo, seed: u64) -> String {
     format!("{:032x}", (u128::from(seed) << 64) | u128::from(inspection.0))
 }
 
-/// Reads the inspection and the seed.
+/// Decodes an exercise id into its inspection number and seed.
 ///
 /// # Errors
-/// When it is no such id.
+/// Fails if `id` is not a 32-digit hex number.
 pub fn decode_exercise(id: &str) -> Result<(InspectionNo, u64), InvalidField> {
     let number = u128::from_str_radix(id, 16).ok().filter(|_| id.len() == 32);
     let number = number.ok_or_else(|| InvalidField::new("exercise", "expected an id from DrawPractice"))?;
     Ok((InspectionNo(number as u64), (number >> 64) as u64))
 }
 
-/// Reads the marks of an answer.
+/// Decodes the marks that an analyst submits for an exercise.
 ///
 /// # Errors
-/// Names the invalid mark.
+/// Fails if there are too many marks or a mark is invalid.
 pub fn decode_answer(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidField> {
     if marks.len() > MARKS_MAX {
         return Err(InvalidField::new("marks", format!("expected at most {MARKS_MAX}")));
@@ -52,7 +52,7 @@ pub fn decode_answer(marks: &[pb::ImageMark]) -> Result<Vec<ImageMark>, InvalidF
     marks.iter().enumerate().map(decode).collect()
 }
 
-/// One message for each strip. The first has the goods.
+/// Encodes an image as one message per strip. Only the first message includes `goods`.
 pub fn encode_image(strips: Vec<ImageStrip>, mut goods: String) -> impl Iterator<Item = pb::GetPracticeImageResponse> {
     strips.into_iter().map(move |strip| pb::GetPracticeImageResponse {
         strip: match encode_content(&ReadingContent::ImageStrip(strip)) {
@@ -63,7 +63,8 @@ pub fn encode_image(strips: Vec<ImageStrip>, mut goods: String) -> impl Iterator
     })
 }
 
-/// The feedback, from the object's shape and place and from whether each mark is on it.
+/// Encodes the feedback on an exercise. `object` is the inserted object's shape and position, if any. `on_object`
+/// records whether each mark hit the object.
 pub fn encode_feedback(object: Option<(&str, ImageMark)>, on_object: Vec<bool>) -> pb::JudgePracticeResponse {
     let outcome = match object {
         Some(_) if on_object.contains(&true) => Outcome::Hit,

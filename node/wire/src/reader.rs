@@ -1,6 +1,7 @@
-//! What one caller may read: its audience, whether it gets only the status of containers, and at which terminals.
+//! Read permissions of a caller: its audience, its terminals, and whether it is limited to container status.
 //!
-//! A [`Reader`] narrows what its [`Audience`] may know. Handlers and webhooks pass inspections, events and alarms through it.
+//! A [`Reader`] further restricts the data visible to its [`Audience`]. Handlers and webhooks use it to filter
+//! inspections, events and alarms.
 
 mod custody;
 mod events;
@@ -20,21 +21,21 @@ pub use self::custody::{Custody, Whereabouts, container_of};
 use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::inspection::{InspectionView, encode_status_headline, encode_with_policy};
 
-/// The roles outside customs that read containers.
+/// The non-customs roles that may read container data.
 const LOGISTICS_ROLES: [Role; 4] = [Role::System, Role::Operator, Role::Observer, Role::Clerk];
 
 /// The read permissions of a caller, or of the subscriber of a webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reader {
     audience: Audience,
-    /// It has no reading role but `system`.
+    /// Whether the caller has no read role other than `system` or `clerk`.
     status_only: bool,
-    /// None for the whole port.
+    /// The visible terminals, or `None` for the whole port.
     terminals: Option<BTreeSet<TerminalId>>,
 }
 
 impl From<Audience> for Reader {
-    /// Everything that the audience may know, at every terminal.
+    /// Creates a reader with the audience's full access at every terminal.
     fn from(audience: Audience) -> Self {
         Self {
             audience,
@@ -45,7 +46,8 @@ impl From<Audience> for Reader {
 }
 
 impl Reader {
-    /// The reader that has these grants. A customs role reads the whole port; without a reading role, no container is visible.
+    /// Creates a reader from a caller's grants. A customs role can read the whole port. Without a read role, no
+    /// container is visible.
     pub fn with_grants<'a>(grants: impl IntoIterator<Item = &'a Grant>) -> Self {
         let mut reading = Vec::new();
         for grant in grants {
@@ -65,27 +67,27 @@ impl Reader {
         }
     }
 
-    /// How much of targeting it may know.
+    /// Returns the audience, which determines how much targeting data is visible.
     pub fn audience(&self) -> Audience {
         self.audience
     }
 
-    /// The terminals that it is limited to; none if it reads the whole port.
+    /// Returns the terminals that the reader is limited to, or `None` if it can read the whole port.
     pub fn terminals(&self) -> Option<&BTreeSet<TerminalId>> {
         self.terminals.as_ref()
     }
 
-    /// Whether it may know of the containers of a terminal.
+    /// Returns whether the reader may see the containers at `terminal`.
     pub fn covers(&self, terminal: &TerminalId) -> bool {
         self.terminals.as_ref().is_none_or(|own| own.contains(terminal))
     }
 
-    /// Whether it gets less than its audience.
+    /// Returns whether the reader is limited to container status or to specific terminals.
     pub fn is_restricted(&self) -> bool {
         self.status_only || self.terminals.is_some()
     }
 
-    /// Writes as much of an inspection as it may know. The caller has checked [`Self::covers`].
+    /// Encodes the parts of an inspection that the reader may see. The caller must check [`Self::covers`] first.
     pub fn encode_inspection(
         &self,
         ledger: &Ledger,
@@ -99,7 +101,8 @@ impl Reader {
         )
     }
 
-    /// Reduces `shown`, which is `case` as written for its audience, to what it may know. The caller has checked [`Self::covers`].
+    /// Removes the fields that the reader may not see from `encoded`, which is `case` encoded for the reader's
+    /// audience. The caller must check [`Self::covers`] first.
     pub fn redact_inspection(&self, case: &Inspection, shown: pb::Inspection) -> pb::Inspection {
         if !self.status_only {
             return shown;
@@ -133,7 +136,7 @@ impl Reader {
         }
     }
 
-    /// The same for a row of the list of cases.
+    /// Removes the fields that the reader may not see from a row of the case list.
     pub fn redact_case(&self, case: &Inspection, shown: pb::WaitingCase) -> pb::WaitingCase {
         if !self.status_only {
             return shown;
@@ -151,7 +154,8 @@ impl Reader {
         }
     }
 
-    /// The same for an alarm; none if it may not know of it. The caller has checked the terminal of an alarm about a container.
+    /// Redacts an alarm, or returns `None` if it is hidden from the reader. For an alarm about a container, the caller
+    /// must check the terminal first.
     pub fn redact_alarm(&self, key: &AlarmKey, mut shown: pb::Alarm) -> Option<pb::Alarm> {
         if !self.reads_alarm_texts(key) {
             WITHHELD_TEXT.clone_into(&mut shown.detail);
@@ -163,8 +167,9 @@ impl Reader {
         self.knows_of_alarm(key).then_some(shown)
     }
 
-    /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left, and that of a `collector:`
-    /// alarm that a driver is on a watch list, and that of a `scan:` or `image-review:` alarm that a scan is suspicious.
+    /// Returns whether the reader may see that the alarm exists. Some alarm names leak information by themselves:
+    /// `late:` reveals that customs is pursuing a departed container, `collector:` that a driver is on a watch list,
+    /// and `scan:` or `image-review:` that a scan is suspicious.
     fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
         match key {
             AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) | AlarmKey::ImageReview(_) => {
@@ -175,7 +180,8 @@ impl Reader {
         }
     }
 
-    /// The texts of other alarms can name containers of any terminal.
+    /// Returns whether the reader may see the alarm's free text. Readers limited to terminals see it only for alarms
+    /// about one container or about equipment, because other alarms can mention containers at any terminal.
     fn reads_alarm_texts(&self, key: &AlarmKey) -> bool {
         use AlarmKey as A;
         let about_one_container = matches!(

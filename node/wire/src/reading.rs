@@ -1,4 +1,4 @@
-//! Readings: the bytes that a device signs, read and written.
+//! Encodes and decodes readings, the measurements that devices sign.
 
 mod detector;
 mod image;
@@ -20,11 +20,11 @@ use crate::invalid::{self, InvalidField, Within};
 use crate::sensor_kind::{decode_score, encode_score};
 use crate::vocabulary::{decode_finding, encode_finding};
 
-/// The longest reading, in bytes.
+/// The maximum size of a reading's body, in bytes.
 pub const READING_BODY_MAX: usize = 1 << 20;
 pub use image::encode_strip;
 pub use portcullis_domain::reading::DETECTORS_MAX;
-/// The most energy channels of one spectrum.
+/// The maximum number of energy channels in a spectrum.
 pub const CHANNELS_MAX: usize = 65_536;
 const COEFFICIENTS_MAX: usize = 16;
 const NAME_MAX: usize = 64;
@@ -32,10 +32,11 @@ const AXLES_MAX: usize = 32;
 const CANDIDATES_MAX: usize = 16;
 const MILLION: u32 = 1_000_000;
 
-/// Reads the body of a signed reading.
+/// Decodes the body of a signed reading.
 ///
 /// # Errors
-/// When the bytes are not a `ReadingBody`, are too many, or a field cannot be; the path starts at the body.
+/// Fails if the body is too large, is not a `ReadingBody` or has an invalid field. Field paths are relative to the
+/// body.
 pub fn decode_reading(body: &[u8]) -> Result<Reading, InvalidField> {
     if body.len() > READING_BODY_MAX {
         return Err(InvalidField::new(
@@ -67,7 +68,7 @@ pub fn decode_reading(body: &[u8]) -> Result<Reading, InvalidField> {
     })
 }
 
-/// Writes the body of a reading: what its device signs.
+/// Encodes the body of a reading. The device signs these bytes.
 pub fn encode_reading(reading: &Reading) -> Vec<u8> {
     let header = &reading.header;
     pb::ReadingBody {
@@ -84,7 +85,7 @@ pub fn encode_reading(reading: &Reading) -> Vec<u8> {
     .encode_to_vec()
 }
 
-/// Writes what a device measured.
+/// Encodes a reading's measurement.
 pub fn encode_content(content: &ReadingContent) -> pb::reading_body::Content {
     use pb::reading_body::Content;
     match content {
@@ -119,10 +120,10 @@ pub fn encode_content(content: &ReadingContent) -> pb::reading_body::Content {
     }
 }
 
-/// Reads a signed reading without looking into its body.
+/// Decodes a signed reading without parsing its body.
 ///
 /// # Errors
-/// When the body is empty or too long, or the signature does not have 64 bytes.
+/// Fails if the body is empty or too large, or the signature is not 64 bytes long.
 pub fn decode_signed_reading(reading: pb::SignedReading) -> Result<SignedReading, InvalidField> {
     if reading.body.is_empty() {
         return Err(InvalidField::missing("body"));
@@ -143,7 +144,7 @@ pub fn decode_signed_reading(reading: pb::SignedReading) -> Result<SignedReading
     })
 }
 
-/// Writes a signed reading, its body untouched.
+/// Encodes a signed reading, leaving its body unchanged.
 pub fn encode_signed_reading(reading: &SignedReading) -> pb::SignedReading {
     pb::SignedReading {
         body: reading.body.clone().into(),
@@ -199,7 +200,7 @@ fn decode_content(content: pb::reading_body::Content) -> Result<ReadingContent, 
     })
 }
 
-/// A number up to a limit.
+/// Checks that `value` does not exceed `max`.
 fn at_most(field: &str, value: u32, max: u32) -> Result<u32, InvalidField> {
     if value > max {
         return Err(InvalidField::new(field, format!("{value} is above {max}")));
@@ -390,7 +391,7 @@ mod tests {
     fn detector(body: &mut pb::ReadingBody) -> &mut pb::DetectorCounts {
         match body.content.as_mut().unwrap() {
             pb::reading_body::Content::Radiation(sample) => &mut sample.detectors[0],
-            other => panic!("the first sample reading is radiation, not {other:?}"),
+            other => panic!("expected a radiation sample, got {other:?}"),
         }
     }
 
@@ -486,7 +487,7 @@ mod tests {
         );
     }
 
-    /// What is refused of the sample reading with this position once its content is spoiled.
+    /// Corrupts the content of the sample reading at `index` and returns the path of the rejected field.
     fn refused_content(which: usize, spoil: impl FnOnce(&mut pb::reading_body::Content)) -> String {
         let mut body = pb::ReadingBody::decode(encode_reading(&samples::readings()[which]).as_slice()).unwrap();
         spoil(body.content.as_mut().unwrap());
@@ -498,7 +499,7 @@ mod tests {
         let refused = |spoil: fn(&mut pb::ImageStrip)| {
             refused_content(7, |content| match content {
                 pb::reading_body::Content::ImageStrip(strip) => spoil(strip),
-                other => panic!("the sample is a strip, not {other:?}"),
+                other => panic!("expected an image strip, got {other:?}"),
             })
         };
         assert_eq!(refused(|strip| strip.width = 0), "image_strip.width");
@@ -534,7 +535,7 @@ mod tests {
         let report = |spoil: fn(&mut pb::ThreatReport)| {
             refused_content(8, |content| match content {
                 pb::reading_body::Content::ThreatReport(report) => spoil(report),
-                other => panic!("the sample is a report, not {other:?}"),
+                other => panic!("expected a threat report, got {other:?}"),
             })
         };
         assert_eq!(report(|report| report.decision = 0), "threat_report.decision");
@@ -549,7 +550,7 @@ mod tests {
         let analysis = |spoil: fn(&mut pb::IonMobility)| {
             refused_content(9, |content| match content {
                 pb::reading_body::Content::IonMobility(analysis) => spoil(analysis),
-                other => panic!("the sample is an analysis, not {other:?}"),
+                other => panic!("expected an ion mobility analysis, got {other:?}"),
             })
         };
         assert_eq!(analysis(|analysis| analysis.purpose = 0), "ion_mobility.purpose");

@@ -1,4 +1,4 @@
-//! The work of image analysts: their verdicts, their images, and the state of the reading room.
+//! Conversions for the reading room, where analysts review images: verdicts, assigned images and backlog.
 
 use portcullis_domain::casework::NOTE_BYTES_MAX;
 use portcullis_domain::id::{Principal, Timestamp};
@@ -15,15 +15,16 @@ use crate::inspection::image_reviews::encode_reading;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::scan::encode_scan;
 
-/// The note of a reading is its remark and then each mark's comment, separated by form feeds. As plain text, it is found by an
-/// erasure and readable in an audit pack.
+/// A reading's note consists of its remark followed by each mark's comment, separated by form feeds. The note is plain
+/// text so that personal data erasure can search it and it is readable in an audit pack.
 const SEPARATOR: &str = "\u{c}";
 const DISPUTES_MAX: usize = 100;
 
-/// Reads a verdict, and the text of its note if it has one. The caller stores that text and sets [`ImageReport::note`].
+/// Decodes a verdict, and the text of its note if it has one. The caller stores that text and sets
+/// [`ImageReport::note`].
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_image_report(report: Option<pb::ImageReport>) -> Result<(ImageReport, Option<String>), InvalidField> {
     decode_report(invalid::required("report", report)?).within("report")
 }
@@ -61,15 +62,16 @@ pub fn add_texts(reading: &mut pb::ImageReading, note: &str) {
     }
 }
 
-/// Reads the name of an analyst.
+/// Decodes the name of an analyst.
 ///
 /// # Errors
-/// When it is missing or no name.
+/// Fails if the name is missing or invalid.
 pub fn decode_analyst(field: &str, name: &str) -> Result<Principal, InvalidField> {
     invalid::parse(field, name.trim())
 }
 
-/// Writes what an image analyst may know of an inspection: the declared goods and these images, but no stage, verdict or selection.
+/// Encodes an image analyst's view of an inspection: the declared goods and `images`, but no stage, verdict or
+/// selection.
 pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Inspection {
     let scans = case
         .scans
@@ -94,7 +96,7 @@ pub fn encode_images(case: &Inspection, images: &[&RecordedEvidence]) -> pb::Ins
     }
 }
 
-/// Writes an analyst's duty, with the tasks of the reviews that it holds.
+/// Encodes an analyst's duty status. `tasks` are the reviews assigned to the analyst.
 pub fn encode_work(ledger: &Ledger, now: Timestamp, analyst: &Principal, tasks: Vec<pb::ImageTask>) -> pb::ImageWork {
     let (duty, backlog) = (ledger.duty(analyst), ledger.review_backlog());
     let timeout_ms = u64::from(ledger.image_review_policy().timeout_s) * 1000;
@@ -109,7 +111,7 @@ pub fn encode_work(ledger: &Ledger, now: Timestamp, analyst: &Principal, tasks: 
     }
 }
 
-/// Writes the state of the reading room, without a read point.
+/// Encodes the state of the reading room, without a read point.
 pub fn encode_room(ledger: &Ledger, now: Timestamp, with_disputes: bool) -> pb::GetReadingRoomResponse {
     let backlog = ledger.review_backlog();
     let analysts = ledger.duties().map(|(name, duty)| Analyst {

@@ -1,4 +1,5 @@
-//! Requests about many containers at once: changed calls, standing permits, withdrawals and deliveries.
+//! Conversions for requests that affect many containers: vessel call changes, standing permits, withdrawals and
+//! delivery confirmations.
 
 use portcullis_domain::command::{CallChange, ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::id::InspectionNo;
@@ -14,10 +15,10 @@ use crate::reader::Reader;
 use crate::routing::decode_call;
 use crate::visit::encode_cause;
 
-/// Reads the move of a call.
+/// Decodes a request to move a vessel call to another terminal.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_move_vessel_call(request: pb::MoveVesselCallRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(
@@ -30,10 +31,10 @@ pub fn decode_move_vessel_call(request: pb::MoveVesselCallRequest) -> Result<Ext
     )
 }
 
-/// Reads the cancellation of a call.
+/// Decodes a request to cancel a vessel call.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(
@@ -46,10 +47,10 @@ pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result
     )
 }
 
-/// Reads a standing permit.
+/// Decodes a request to add a standing permit.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_add_standing_permit(request: pb::AddStandingPermitRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::SetStandingPermit {
@@ -60,10 +61,10 @@ pub fn decode_add_standing_permit(request: pb::AddStandingPermitRequest) -> Resu
     })))
 }
 
-/// Reads the cancellation of a standing permit.
+/// Decodes a request to cancel a standing permit.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_cancel_standing_permit(
     request: pb::CancelStandingPermitRequest,
 ) -> Result<ExternalCommand, InvalidField> {
@@ -76,10 +77,10 @@ pub fn decode_cancel_standing_permit(
     })))
 }
 
-/// Reads the confirmation of a delivery.
+/// Decodes a confirmation that events were delivered to a terminal.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_confirm_delivery(request: pb::ConfirmDeliveryRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::ConfirmDelivery {
@@ -88,10 +89,10 @@ pub fn decode_confirm_delivery(request: pb::ConfirmDeliveryRequest) -> Result<Ex
     })))
 }
 
-/// Reads the retirement of a gateway.
+/// Decodes a request to retire a terminal's gateway.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_retire_gateway(request: pb::RetireGatewayRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::ConfirmDelivery {
@@ -100,10 +101,10 @@ pub fn decode_retire_gateway(request: pb::RetireGatewayRequest) -> Result<Extern
     })))
 }
 
-/// Reads the withdrawal of a find or list.
+/// Decodes a request to withdraw a find or watch list as a cause for stopping containers.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_withdraw_cause(request: pb::WithdrawCauseRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::WithdrawCause {
@@ -112,10 +113,10 @@ pub fn decode_withdraw_cause(request: pb::WithdrawCauseRequest) -> Result<Extern
     })))
 }
 
-/// Reads the field `cause`.
+/// Decodes the field `cause`.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField> {
     Ok(match invalid::required("cause", cause.and_then(|one| one.cause))? {
         pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
@@ -129,7 +130,7 @@ pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField>
     })
 }
 
-/// How many containers a write has changed, and how many it has left as they are.
+/// Returns the numbers of containers that a write changed and left unchanged, in that order.
 pub fn encode_counts(answer: &Answer) -> [u32; 2] {
     match answer {
         Answer::Containers { changed, unchanged } => {
@@ -139,12 +140,12 @@ pub fn encode_counts(answer: &Answer) -> [u32; 2] {
     }
 }
 
-/// How many containers a find or list stops.
+/// Counts the containers stopped because of a find or watch list.
 pub fn count_stopped(ledger: &Ledger, cause: &Cause) -> u32 {
     u32::try_from(ledger.stopped_by(cause).count()).unwrap_or(u32::MAX)
 }
 
-/// Writes the withdrawals that wait for a second officer.
+/// Encodes the withdrawals that await a second officer's approval.
 pub fn encode_pending_withdrawals(ledger: &Ledger) -> Vec<pb::PendingWithdrawal> {
     Vec::from_iter(
         ledger
@@ -159,7 +160,7 @@ pub fn encode_pending_withdrawals(ledger: &Ledger) -> Vec<pb::PendingWithdrawal>
     )
 }
 
-/// Writes the standing permits from or to a reader's terminals.
+/// Encodes the standing permits from or to a reader's terminals.
 pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::StandingPermit> {
     let for_customs = |text: &str| match reader.audience() {
         Audience::Customs => text.to_owned(),

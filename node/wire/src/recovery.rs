@@ -1,4 +1,5 @@
-//! Disaster recovery: its requests and state, and events as clients see them during the freeze.
+//! Conversions for disaster recovery requests and state, and masking of events during the freeze that follows a
+//! restore.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RecoveryCommand};
 use portcullis_domain::event::Event;
@@ -15,10 +16,10 @@ use crate::audience::{Audience, CLEARANCE_CHANGED, WITHHELD};
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Reads a report of stopped containers.
+/// Decodes a report of stopped containers.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let terminal = (!request.terminal.is_empty())
@@ -43,20 +44,20 @@ pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<Extern
     })))
 }
 
-/// Reads the order to place holds again.
+/// Decodes a request to reinstate lost holds.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_place_holds(request: pb::PlaceRecoveryHoldsRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let entries = decode_numbers("entries", request.entries)?;
     Ok(context.command(ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries))))
 }
 
-/// Reads an officer's confirmation.
+/// Decodes an officer's confirmation.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_confirm(request: pb::ConfirmRecoveryRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Recovery(RecoveryCommand::Confirm {
@@ -72,7 +73,7 @@ fn decode_numbers(field: &str, numbers: Vec<u32>) -> Result<Vec<u16>, InvalidFie
     numbers.into_iter().map(decode).collect()
 }
 
-/// Writes as much of the recovery state as an audience may know, without a read point.
+/// Encodes the parts of the recovery state that `audience` may see. The caller adds the read point.
 pub fn encode_recovery(
     cluster: ClusterId,
     ledger: &Ledger,
@@ -191,15 +192,17 @@ pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
     }
 }
 
-/// Takes the clearance out of an event that the freeze overrides. Its details stay, as a record of what was decided.
+/// Sets `may_leave` to false if the freeze overrides the event's clearance. The details remain as a record of the
+/// decision.
 pub fn freeze_clearance(ledger: &Ledger, shown: &mut pb::Event) {
     if shown.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(shown.entry)) {
         shown.may_leave = Some(false);
     }
 }
 
-/// The same for streams and webhooks, whose receivers may act on the kind or the details: such an event
-/// says only that its container may not leave. `shown` is `event` as written for its reader.
+/// Like `freeze_clearance`, but also masks the kind and details of an event that permits an exit, because stream and
+/// webhook receivers may act on them. The masked event states only that its container may not leave. `encoded` is
+/// `event` as encoded for the reader.
 pub fn freeze_event(ledger: &Ledger, event: &Event, shown: &mut pb::Event) {
     freeze_clearance(ledger, shown);
     if ledger.is_frozen_at(EntryNo(shown.entry)) && event.permits_exit() {

@@ -1,10 +1,10 @@
-//! Reports as messages of the API.
+//! Encodes reports as API messages.
 
 use portcullis_proto::v1;
 use portcullis_proto::v1::report_cell::Content;
 use portcullis_reports::document::{Cell, ChartKind, Column, Document, Measure, Row, Section, Unit};
 
-/// A report.
+/// Encodes a report.
 pub fn encode_report(document: Document) -> v1::Report {
     v1::Report {
         title: document.title,

@@ -1,4 +1,4 @@
-//! Requests for reports.
+//! Validates report requests and applies their defaults.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use portcullis_reports::{agreement, analysts, fairness, forecast, transparency};
 
 use crate::invalid::{self, InvalidField};
 
-/// The most lanes or sensors in a list.
+/// The maximum number of lanes or sensors in a list.
 const VALUES_MAX: usize = 1024;
 
 /// A valid request for a report.
@@ -26,20 +26,20 @@ pub enum ReportRequest {
     Transparency(Period),
     /// The compliance report.
     Compliance(Period),
-    /// The forecast from the history of a period, for so many shifts; 0 is the default.
+    /// A forecast based on the given period of history, for the given number of shifts (0 selects the default).
     Forecast(Period, u32),
-    /// The last seven days.
+    /// The overview of the last seven days.
     Today,
-    /// The figures of image analysts.
+    /// The performance metrics of image analysts.
     Analysts(Period),
-    /// The agreement with the present process.
+    /// The report on agreement with the port's existing process.
     Agreement(Period),
 }
 
-/// Validates a request, and fills in the default period. No period ends after `now`.
+/// Validates a request and applies the default period. Periods are clamped to end at `now`.
 ///
 /// # Errors
-/// Names the first field that is invalid, or that the report does not use.
+/// Returns the first field that is invalid or does not apply to the requested report.
 pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Result<ReportRequest, InvalidField> {
     let kind = request.kind();
     let of_kpi = [
@@ -58,7 +58,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             "only the forecast report uses it; leave it out",
         ));
     }
-    // What happened in this very millisecond counts too.
+    // The end is exclusive, so add 1 ms to include events at `now`.
     let end = now.plus_millis(1);
     let main = |default: &dyn Fn(Timestamp) -> Period| {
         period(
@@ -150,7 +150,7 @@ fn comparison(request: &GetReportRequest, main: Period, end: Timestamp) -> Resul
             ("compare_since_ms", request.compare_since_ms),
             ("compare_until_ms", request.compare_until_ms),
         ];
-        // It is as long as the main period, unless it would reach into that.
+        // By default, the comparison period is as long as the main period, but stops where the main period begins.
         let since = Timestamp(request.compare_since_ms.unwrap_or(0));
         let limit = if since < main.from { main.from } else { end };
         let as_long = |until: Timestamp| Period {
@@ -198,7 +198,7 @@ fn sensors(text: String) -> Result<Vec<Modality>, InvalidField> {
             let known = DeviceKind::WORDS[1..].join(", ");
             Err(InvalidField::new(
                 "",
-                format!("it is no sensor kind; expected quantum, {known} or custom:NAME"),
+                format!("unknown sensor kind; expected quantum, {known} or custom:NAME"),
             ))
         }
     }

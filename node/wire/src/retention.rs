@@ -1,4 +1,4 @@
-//! How long raw readings are kept.
+//! Conversions for the retention rules and replica count of raw readings.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::ledger::Ledger;
@@ -8,10 +8,11 @@ use portcullis_proto::v1 as pb;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 
-/// Reads by which rules readings are to be kept.
+/// Decodes a request to set the retention rules.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path within the request. Which rules make sense is the ledger's to say.
+/// Returns the first invalid field, with its path within the request. Semantic validation of the rules is left to the
+/// ledger.
 pub fn decode_set_retention(request: pb::SetRetentionRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let rules = request.retention.ok_or_else(|| InvalidField::missing("retention"))?;
@@ -36,7 +37,7 @@ fn decode_retention(rules: &pb::Retention) -> Result<Retention, InvalidField> {
     })
 }
 
-/// Writes the rules.
+/// Encodes retention rules.
 pub fn encode_retention(rules: &Retention) -> pb::Retention {
     pb::Retention {
         released_days: rules.released,
@@ -47,7 +48,7 @@ pub fn encode_retention(rules: &Retention) -> pb::Retention {
     }
 }
 
-/// Writes the rules that a ledger has, and who set them.
+/// Encodes the ledger's current retention rules and who set them.
 pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
     let (rules, set) = ledger.retention();
     pb::GetRetentionResponse {
@@ -59,10 +60,10 @@ pub fn encode_retention_of(ledger: &Ledger) -> pb::GetRetentionResponse {
     }
 }
 
-/// Reads on how many nodes each reading is to be kept.
+/// Decodes a request to set the number of nodes that store each reading.
 ///
 /// # Errors
-/// Names the first field that cannot be. Which numbers are allowed is the ledger's to say.
+/// Returns the first invalid field. The ledger validates the range of the replica count.
 pub fn decode_set_reading_copies(request: pb::SetReadingCopiesRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::SetCopies {
@@ -98,7 +99,7 @@ mod tests {
             ..
         }) = asked(Some(rules), "space")
         else {
-            panic!("these are rules")
+            panic!("expected SetRetention")
         };
         assert_eq!(encode_retention(&read), rules);
         assert_eq!(asked(None, "space").unwrap_err(), "retention");

@@ -1,4 +1,4 @@
-//! Phased rollout: its requests, and its state.
+//! Conversions for the requests and state of a phased policy rollout.
 
 use std::cmp::Reverse;
 
@@ -16,15 +16,15 @@ use crate::invalid::{self, InvalidField};
 use crate::policy::{decode_tried_policy, encode_activation};
 use crate::vocabulary::encode_tier;
 
-/// The most lanes that a canary may name.
+/// The maximum number of lanes in a canary.
 const LANES_MAX: usize = 1024;
 
 type Decoded = Result<ExternalCommand, InvalidField>;
 
-/// Reads a request to store a candidate.
+/// Decodes a request to propose a candidate policy.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> Decoded {
     let context = decode_context(request.context)?;
     let evaluation = request.evaluation.as_ref().map(decode_evaluation);
@@ -45,10 +45,10 @@ pub(crate) fn decode_evaluation(one: &pb::PolicyEvaluation) -> Result<Evaluation
     })
 }
 
-/// Reads a request to approve a candidate.
+/// Decodes a request to approve a candidate.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Approve {
@@ -57,10 +57,10 @@ pub fn decode_approve_policy(request: pb::ApprovePolicyRequest) -> Decoded {
     })))
 }
 
-/// Reads a request to run a candidate.
+/// Decodes a request to run a candidate policy as a shadow or canary.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
     let context = decode_context(request.context)?;
     let canary = request.canary.map(|one| {
@@ -77,20 +77,20 @@ pub fn decode_start_rollout(request: pb::StartRolloutRequest) -> Decoded {
     })))
 }
 
-/// Reads a request to end the run.
+/// Decodes a request to stop the running rollout.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_stop_rollout(request: pb::StopRolloutRequest) -> Decoded {
     let context = decode_context(request.context)?;
     let reason = invalid::reason(request.reason)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Stop { reason })))
 }
 
-/// Reads a request to set the checkpoints.
+/// Decodes a request to set the requirements for activating a policy.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> Decoded {
     let context = decode_context(request.context)?;
     let required = invalid::required("requirements", request.requirements)?;
@@ -106,10 +106,10 @@ pub fn decode_set_requirements(request: pb::SetRolloutRequirementsRequest) -> De
     })))
 }
 
-/// Reads a request to set the mode of a lane.
+/// Decodes a request to set the mode of a lane.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_set_lane_mode(request: pb::SetLaneModeRequest) -> Decoded {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::SetLaneMode {
@@ -181,7 +181,7 @@ pub(crate) fn encode_comparison(comparison: &Comparison) -> pb::PolicyComparison
     }
 }
 
-/// Writes the state of the rollout at `now`, without the read point.
+/// Encodes the state of the rollout at `now`, without the read point.
 pub fn encode_rollout(ledger: &Ledger, now: Timestamp) -> pb::GetRolloutResponse {
     let rollout = ledger.rollout();
     let name = |digest: &Digest| ledger.policy_of(digest).map(|one| one.name.clone()).unwrap_or_default();

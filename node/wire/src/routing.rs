@@ -1,4 +1,4 @@
-//! A container's direction, vessel calls, ports and bills of lading.
+//! Conversions for a container's routing: direction, vessel calls, ports and bills of lading.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 
 use crate::invalid::{self, InvalidField, Within as _};
 
-/// Reads a routing. Only a report of an arrival may say that the container has arrived.
+/// Decodes a routing. Rejects `arrived`, which only an arrival report may set.
 pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidField> {
     if routing.arrived != 0 {
         let why = "it is output only; report an arrival with RecordArrival";
@@ -51,7 +51,7 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
 }
 
 pub(crate) fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
-    // A call without any of them would match every other call.
+    // A call with no vessel id, vessel name or voyage would match every other call.
     let names = [&call.vessel_id, &call.vessel_name, &call.voyage];
     if names.iter().all(|name| search_key(name).is_empty()) {
         let why = "a call needs vessel_id, vessel_name or voyage; leave it out if none is known";
@@ -67,7 +67,7 @@ pub(crate) fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidFie
     })
 }
 
-/// Writes a routing; none if it says nothing.
+/// Encodes a routing, or returns `None` if it is empty.
 pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
     let bill = |bill: &Bill| pb::Bill {
         number: bill.number.to_string(),
@@ -84,7 +84,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         full: routing.full,
         ..Default::default()
     });
-    // It may have only details.
+    // A routing that has only `details`, which are not encoded, also yields an empty message.
     shown.filter(|shown| *shown != pb::Routing::default())
 }
 
@@ -104,7 +104,7 @@ pub(crate) fn decode_direction(field: &str, value: i32) -> Result<Direction, Inv
     })
 }
 
-/// Writes a direction.
+/// Encodes a direction.
 pub fn encode_direction(direction: Direction) -> pb::Direction {
     match direction {
         Direction::Import => pb::Direction::Import,

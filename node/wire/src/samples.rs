@@ -1,4 +1,4 @@
-//! Values that the tests of this crate share.
+//! Fixtures shared by this crate's tests.
 
 #[path = "../../../actors/domain/tests/domain/golden_events.rs"]
 mod golden_events;
@@ -694,7 +694,7 @@ pub(crate) fn reasons() -> Vec<Reason> {
     ]
 }
 
-/// An inspection that went all the way, judged by `policy`.
+/// Returns an inspection with evidence and a conclusion reached under `policy`.
 pub(crate) fn concluded(policy: &Policy) -> Inspection {
     let manifest = announcement().manifest.sealed();
     let evidence: Vec<Evidence> = vec![
@@ -775,7 +775,8 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
     }
 }
 
-/// At least one event of each kind. A new kind needs no sample here: its golden leaf in `portcullis-domain` is one.
+/// Returns at least one event of each kind. New kinds are covered automatically by their golden leaves in
+/// `portcullis-domain`.
 pub(crate) fn events() -> Vec<Event> {
     [
         released_events(),
@@ -792,7 +793,7 @@ pub(crate) fn events() -> Vec<Event> {
     .concat()
 }
 
-/// Adds the golden events that pass `filter`, for the kinds that `events` lacks.
+/// Appends the golden events that match `filter` and whose kinds are missing from `events`.
 fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
     let kinds = Vec::from_iter(events.iter().map(Event::kind));
     events.extend(
@@ -803,7 +804,8 @@ fn with_golden_events(mut events: Vec<Event>, filter: impl Fn(&Event) -> bool) -
     events
 }
 
-/// The inputs of `tests/golden/detail_json.txt`, in its order. Newer kinds have no JSON form, so this list does not grow.
+/// Returns the inputs for `tests/golden/detail_json.txt`, in file order. Newer kinds have no JSON form, so this list
+/// does not grow.
 fn released_events() -> Vec<Event> {
     let policy = Policy::first();
     let (inspection, lane, node, boot) = (InspectionNo(9), LaneId(3), NodeId(2), BootId(77));
@@ -952,7 +954,7 @@ fn released_events() -> Vec<Event> {
     ]
 }
 
-/// Events with other options or enum values than their golden leaves.
+/// Returns events whose optional fields or enum values differ from those of their golden leaves.
 fn variations() -> Vec<Event> {
     let (inspection, lane, node) = (InspectionNo(9), LaneId(3), NodeId(2));
     vec![

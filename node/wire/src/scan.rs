@@ -1,4 +1,4 @@
-//! Scanners and their scans, on the wire.
+//! Conversions for installed scanners and their scans.
 
 mod signed;
 mod submission;
@@ -23,7 +23,7 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_finding, encode_modality};
 
-/// It leaves room in a device id for the suffix of a portal's readings.
+/// Leaves room in a device id for the suffix that is added for portal readings.
 const SCANNER_NAME_MAX: usize = 56;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
@@ -39,13 +39,13 @@ const KINDS: [(FileKind, Kind); 9] = [
     (FileKind::Recognition, Kind::Recognition),
 ];
 
-/// Writes what a file holds.
+/// Encodes the kind of a scan file.
 pub fn encode_file_kind(kind: FileKind) -> Kind {
     let found = KINDS.into_iter().find(|(own, _)| *own == kind);
     found.map_or(Kind::Unspecified, |(_, encoded)| encoded)
 }
 
-/// Writes how images are read.
+/// Encodes the scanner settings needed to interpret its images.
 pub fn encode_setup(setup: Setup) -> pb::ScanSetup {
     let order = match setup.order {
         Order::Unknown => pb::scan_setup::Order::Unspecified,
@@ -61,10 +61,10 @@ pub fn encode_setup(setup: Setup) -> pb::ScanSetup {
     }
 }
 
-/// Reads the name of a scanner.
+/// Decodes the name of a scanner.
 ///
 /// # Errors
-/// When it is no label, or too long.
+/// Fails if the name is too long or is not a valid label.
 pub fn decode_scanner_name(field: &str, name: &str) -> Result<DeviceId, InvalidField> {
     invalid::parse(
         field,
@@ -72,10 +72,10 @@ pub fn decode_scanner_name(field: &str, name: &str) -> Result<DeviceId, InvalidF
     )
 }
 
-/// Reads `DefineScanner`.
+/// Decodes `DefineScanner`.
 ///
 /// # Errors
-/// When a field is missing or invalid.
+/// Fails if a field is missing or invalid.
 pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let definition = invalid::required("definition", request.definition)?;
@@ -95,7 +95,7 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
         Modality::ALL.len(),
         |sensor| decode_modality("", sensor),
     )?;
-    // Clusters before version 6 only accept the first form.
+    // Clusters before version 6 accept only `Define`, so use it where possible.
     let (offset_ms, window_ms) = (definition.offset_ms, definition.window_ms);
     let command = match lane.is_none() && sensors.is_empty() && offset_ms.is_none() && window_ms.is_none() {
         true => ScanCommand::Define(spec),
@@ -110,10 +110,10 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
     Ok(context.command(ExternalBody::Scan(command)))
 }
 
-/// Reads `RemoveScanner`.
+/// Decodes `RemoveScanner`.
 ///
 /// # Errors
-/// When a field is missing or invalid.
+/// Fails if a field is missing or invalid.
 pub fn decode_remove(request: pb::RemoveScannerRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let name = decode_scanner_name("name", &request.name)?;
@@ -124,7 +124,7 @@ fn encode_sensors(sensors: &[Modality]) -> Vec<i32> {
     sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
 }
 
-/// Writes the health of a scanner.
+/// Encodes the health of a scanner.
 pub fn encode_state(state: ScannerState) -> pb::ScannerState {
     match state {
         ScannerState::Ok => pb::ScannerState::Ok,
@@ -135,7 +135,7 @@ pub fn encode_state(state: ScannerState) -> pb::ScannerState {
     }
 }
 
-/// Writes the installed scanners of a lane as they are `now`.
+/// Encodes the status of a lane's installed scanners as of `now`.
 pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Vec<pb::LaneScanner> {
     let drifts = |device| ledger.charts().standing(&ChartKey::Device(device)).is_some();
     let encode = |scanner: &Scanner| pb::LaneScanner {
@@ -165,7 +165,7 @@ pub(crate) fn encode_definition(
     }
 }
 
-/// Writes a scanner as it is `now`, apart from its `state`, which needs the ledger.
+/// Encodes a scanner as of `now`. Leaves `state` unspecified, because computing it requires the ledger.
 pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_response::Scanner {
     let installed = scanner
         .lane()
@@ -181,7 +181,8 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
     }
 }
 
-/// Where one container's part in a submitted record is. `known`: it was there before the request.
+/// Encodes the inspection that one container of a submitted record was assigned to. `known` is true if that part of the
+/// record was already stored before this request.
 pub fn encode_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
     pb::submit_scan_response::Part {
         equipment_id: equipment.to_string(),
@@ -190,7 +191,7 @@ pub fn encode_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb
     }
 }
 
-/// Writes a file without its name and content.
+/// Encodes a file without its name and content.
 pub fn encode_file(file: &ScanFile) -> pb::ScanFile {
     pb::ScanFile {
         kind: encode_file_kind(file.kind).into(),
@@ -200,7 +201,7 @@ pub fn encode_file(file: &ScanFile) -> pb::ScanFile {
     }
 }
 
-/// The record alone.
+/// Encodes the scan record without the fields that come from its inspection, such as the verdict.
 pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
     let (lane, is_installed) = (scan.origin.lane().map(|lane| lane.0), scan.origin.scanner().is_some());
     pb::Scan {

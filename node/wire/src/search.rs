@@ -1,4 +1,4 @@
-//! Search requests and their results.
+//! Decodes search requests and encodes their results.
 
 use std::cmp::Reverse;
 
@@ -18,9 +18,9 @@ use crate::token::{Conditions, decode_page_token};
 use crate::vocabulary::decode_tier;
 use crate::watch::Unusable;
 
-/// The most values of one condition.
+/// The maximum number of values per search condition.
 const VALUES_MAX: usize = 32;
-/// The most words of a search for goods.
+/// The maximum number of words in a free-text condition, such as `goods`.
 const WORDS_MAX: usize = 16;
 const PAGE_DEFAULT: usize = 50;
 const PAGE_MAX: usize = 500;
@@ -38,18 +38,18 @@ const OUTCOMES: [(pb::InspectionOutcome, Disposition); 7] = [
 /// A valid search request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Search {
-    /// The conditions, and where the page starts.
+    /// The search conditions and the start of the page.
     pub query: Query,
-    /// The most results.
+    /// The maximum number of results per page.
     pub page_size: usize,
-    /// What its page tokens are valid for.
+    /// A fingerprint of the conditions, which binds page tokens to this search.
     pub conditions: Conditions,
 }
 
 /// Validates and normalises a search request.
 ///
 /// # Errors
-/// Names the field, or says what is wrong with the page token.
+/// Fails if a field or the page token is invalid.
 pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) -> Result<Search, Unusable> {
     let mut query = Query {
         container: container(&request.container)?,
@@ -97,7 +97,7 @@ pub fn decode_search(request: pb::SearchInspectionsRequest, cluster: ClusterId) 
     let bill = query.bill.as_ref().map(ToString::to_string).unwrap_or_default();
     let mut routing = vec![bill, query.vessel.clone(), query.voyage.clone()];
     routing.extend(query.directions.iter().map(|one| one.as_str().to_owned()));
-    // Without these, nodes of older releases accept the token too.
+    // Omit these conditions when unused, so that nodes on older releases still accept the token.
     if routing.iter().any(|one| !one.is_empty()) {
         conditions.push(routing);
     }
@@ -131,7 +131,8 @@ pub(crate) fn page_size(wanted: u32) -> usize {
     }
 }
 
-/// A vessel, voyage, seal or reference. Punctuation alone would match every container.
+/// Validates a search term such as a vessel, voyage, seal or reference. Rejects pure punctuation, which would match
+/// every container.
 fn name(field: &str, text: String) -> Result<String, InvalidField> {
     match !text.is_empty() && search_key(&text).is_empty() {
         true => Err(InvalidField::new(field, "give at least one letter or digit")),
@@ -209,13 +210,13 @@ fn disposition(value: i32) -> Result<Disposition, InvalidField> {
     found.map(|(_, disposition)| *disposition).ok_or_else(unknown)
 }
 
-/// What has become of a container.
+/// Encodes a container's current disposition.
 pub fn encode_outcome(case: &Inspection) -> pb::InspectionOutcome {
     let found = OUTCOMES.iter().find(|(_, one)| *one == Disposition::of(case));
     found.map(|(outcome, _)| *outcome).unwrap_or_default()
 }
 
-/// An inspection that a search found.
+/// Encodes a search hit, with the goods item that best matches the query.
 pub fn encode_search_result(case: &Inspection, query: &Query, now: Timestamp) -> pb::SearchResult {
     let conditions_met = |item: &GoodsItem| {
         let description = item.description.to_lowercase();

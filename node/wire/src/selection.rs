@@ -1,4 +1,4 @@
-//! Channels, sensors, examination results, and the selection section of a policy.
+//! Conversions for channels, sensor lists, examination results and the selection section of a policy.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::audience::Audience;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_modality, encode_modality};
 
-/// Writes a channel.
+/// Encodes a channel.
 pub fn encode_channel(channel: Channel) -> pb::Channel {
     match channel {
         Channel::Release => pb::Channel::Release,
@@ -22,10 +22,10 @@ pub fn encode_channel(channel: Channel) -> pb::Channel {
     }
 }
 
-/// Reads a channel out of the field named.
+/// Decodes a channel. `field` is the path reported in errors.
 ///
 /// # Errors
-/// When it is not given or not known.
+/// Fails if the value is unspecified or unknown.
 pub fn decode_channel(field: &str, value: i32) -> Result<Channel, InvalidField> {
     invalid::known(field, value, |wanted: pb::Channel| {
         Channel::ALL
@@ -34,13 +34,13 @@ pub fn decode_channel(field: &str, value: i32) -> Result<Channel, InvalidField> 
     })
 }
 
-/// Writes sensors in ascending order, each once.
+/// Encodes sensors in ascending order, without duplicates.
 pub(crate) fn encode_sensors(sensors: impl IntoIterator<Item = Modality>) -> Vec<i32> {
     let sensors = BTreeSet::from_iter(sensors).into_iter();
     sensors.map(|modality| encode_modality(modality).into()).collect()
 }
 
-/// Writes sensors in the given order.
+/// Encodes sensors in the given order.
 pub(crate) fn encode_sensor_list(sensors: &[Modality]) -> Vec<i32> {
     sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
 }

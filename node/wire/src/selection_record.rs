@@ -1,4 +1,4 @@
-//! The selection of a container with its grounds and random draw, and the use of the scan budget.
+//! Encodes a container's selection, including its grounds and random draw, and scan budget usage.
 
 use portcullis_domain::id::{RuleNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
@@ -9,7 +9,8 @@ use prost::bytes::Bytes;
 
 use crate::selection::{encode_channel, encode_sensor_list};
 
-/// Writes a selection, with its grounds in order. The caller adds each ground's `rule`, whose note is in the personal data store.
+/// Encodes a selection, with its grounds in order. The caller adds each ground's `rule`, whose note is in the personal
+/// data store.
 pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selection) -> pb::SelectionRecord {
     let (controls, targeting) = (&selection.controls, &case.targeting);
     let scan_due = controls.scan && case.conclusion.is_none();
@@ -36,7 +37,7 @@ pub fn encode_selection(ledger: &Ledger, case: &Inspection, selection: &Selectio
     }
 }
 
-/// Writes the selection settings and the use of the budget. The caller adds the read point.
+/// Encodes the selection settings and budget usage. The caller adds the read point.
 pub fn encode_selection_status(ledger: &Ledger, now: Timestamp) -> pb::GetSelectionStatusResponse {
     let policy = ledger.policy().map(|(_, policy)| policy);
     let section = policy.and_then(|policy| policy.selection.as_ref());
@@ -59,7 +60,7 @@ pub fn encode_selection_status(ledger: &Ledger, now: Timestamp) -> pb::GetSelect
     }
 }
 
-/// Those of document check, scan and examination that are set.
+/// Converts the flags `[document check, scan, examination]` to a list of the enabled channels.
 fn encode_controls(set: [bool; 3]) -> Vec<i32> {
     let controls = [pb::Channel::DocumentCheck, pb::Channel::Scan, pb::Channel::Examination]
         .into_iter()
@@ -84,7 +85,7 @@ fn encode_ground(ledger: &Ledger, case: &Inspection, ground: &Ground) -> pb::Sel
     }
 }
 
-/// The kind of a ground in the API, and the ground in one sentence.
+/// Returns a ground's API kind and a one-sentence description.
 fn describe(ledger: &Ledger, case: &Inspection, ground: &Ground) -> (&'static str, String) {
     let name = |no: &RuleNo| {
         ledger
@@ -163,7 +164,8 @@ fn encode_draw(ledger: &Ledger, case: &Inspection, draw: &Draw) -> pb::DrawProof
     }
 }
 
-/// Today and yesterday. The ledger has the last two days with selections, which may be longer ago.
+/// Returns the counts for today and yesterday. `counted` holds the last two days that had selections, which may be
+/// older.
 fn last_days(counted: [Day; 2], now: Timestamp) -> [Day; 2] {
     let today = Day::of(now);
     let yesterday = Day::of(Timestamp(today.start.0.saturating_sub(1)));

@@ -1,4 +1,4 @@
-//! Custom sensor kinds: their definitions in a policy, and the scores of their devices.
+//! Conversions for custom sensor kinds, gas rules and score readings.
 
 use portcullis_domain::evidence::{Ability, Modality, Score, ThreatFamily};
 use portcullis_domain::policy::{

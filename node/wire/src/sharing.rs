@@ -1,4 +1,4 @@
-//! Shares and partners, their commands and their events.
+//! Conversions for sharing watch lists with partner agencies.
 
 use std::collections::BTreeMap;
 
@@ -14,19 +14,19 @@ use portcullis_proto::v1::event::{self as of, Details};
 use crate::InvalidField;
 use crate::context::decode_context;
 
-/// The name of a share, a partner or a watch list.
+/// Decodes the name of a share, partner or watch list.
 pub fn decode_name(field: &str, text: &str) -> Result<ListName, InvalidField> {
     ListName::new(text).map_err(|error| InvalidField::new(field, error.to_string()))
 }
 
-/// The name of a system.
+/// Decodes a grantee, which must have the form `system/ID`.
 pub fn decode_grantee(text: &str) -> Result<Principal, InvalidField> {
     let name = text.parse::<Name>().ok().filter(|name| name.kind == NameKind::System);
     let grantee = name.and_then(|name| Principal::new(name.to_string()).ok());
     grantee.ok_or_else(|| InvalidField::new("grantee", "expected system/ID, the name in the partner's certificate"))
 }
 
-/// The command for a change.
+/// Builds the command that changes a share or partner.
 pub fn decode_change(
     context: Option<pb::RequestContext>,
     name: &str,
@@ -38,7 +38,7 @@ pub fn decode_change(
     Ok(context.command(ExternalBody::Targeting(change)))
 }
 
-/// The command that adds a partner.
+/// Decodes a request to add a partner.
 pub fn decode_add_partner(request: pb::AddPartnerRequest) -> Result<ExternalCommand, InvalidField> {
     let wrong = |_| {
         InvalidField::new(
@@ -54,7 +54,7 @@ pub fn decode_add_partner(request: pb::AddPartnerRequest) -> Result<ExternalComm
     decode_change(request.context, &request.name, kind, request.reason)
 }
 
-/// A share, with its use on the day of `now`.
+/// Encodes a share, including its quota usage on the day that contains `now`.
 pub fn encode_share(name: &ListName, share: &Share, now: Timestamp) -> pb::Share {
     pb::Share {
         name: name.to_string(),
@@ -68,7 +68,7 @@ pub fn encode_share(name: &ListName, share: &Share, now: Timestamp) -> pb::Share
     }
 }
 
-/// A partner, with the number of its unchecked inspections and the text of its alarm.
+/// Encodes a partner, with its count of unchecked inspections and the text of its alarm.
 pub fn encode_partner(name: &ListName, partner: &Partner, not_checked: u32, problem: String) -> pb::Partner {
     pb::Partner {
         name: name.to_string(),
@@ -107,7 +107,8 @@ pub(crate) fn encode_query(share: &ListName, grantee: &Principal, identifiers: u
     })
 }
 
-/// Writes all partners, each with its active alarm and the number of open inspections that were not checked against its list.
+/// Encodes all partners, each with its active alarm and the number of open inspections that were not checked against
+/// its list.
 pub fn encode_partners(ledger: &Ledger) -> Vec<pb::Partner> {
     let mut unchecked = BTreeMap::<ListName, u32>::new();
     for case in ledger.inspections_from(InspectionNo(0)) {

@@ -1,7 +1,9 @@
-//! The one map from refusals and failures to gRPC statuses with rich details, and the way back for our own client.
+//! Maps refusals and failures to gRPC statuses with rich error details, and parses those statuses for our own client.
+//! No other module does this mapping.
 //!
-//! Every status carries one `google.rpc.ErrorInfo` with domain `portcullis` and an UPPER_SNAKE reason. Its metadata `write`
-//! says what became of a write: `refused` (certainly no effect) or `unknown` (may still take effect).
+//! Every status carries one `google.rpc.ErrorInfo` with domain `portcullis` and an UPPER_SNAKE reason. Its `write`
+//! metadata gives the outcome of a write: `refused` (guaranteed to have no effect) or `unknown` (may still take
+//! effect).
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -15,23 +17,23 @@ use crate::invalid::InvalidField;
 use crate::token::TokenError;
 use crate::watch::Unusable;
 
-/// Domain of every reason.
+/// The `ErrorInfo` domain of every status.
 pub const DOMAIN: &str = "portcullis";
-/// The reason of a write whose outcome is not known.
+/// Error reason: the outcome of the write is unknown.
 pub const OUTCOME_UNKNOWN: &str = "OUTCOME_UNKNOWN";
-/// The reason of an entry that the log does not have yet.
+/// Error reason: the requested entry is beyond the end of the log.
 pub const ENTRY_BEYOND_HEAD: &str = "ENTRY_BEYOND_HEAD";
-/// No node has the readings, or not the one that was asked for its own.
+/// Error reason: no node has the readings, or a request for a local copy reached a node without one.
 pub const READING_MISSING: &str = "READING_MISSING";
-/// The reason of a lane that another node runs, for a device that is not to be relayed.
+/// Error reason: another node runs the lane, and the device opted out of relaying.
 pub const LANE_ELSEWHERE: &str = "LANE_ELSEWHERE";
-/// A report needs more time than its call has, and would on a retry too.
+/// Error reason: the report cannot finish within the call's deadline, even on a retry.
 pub const REPORT_TIMEOUT: &str = "REPORT_TIMEOUT";
 /// The metadata key with the id of the only cluster that may serve a call.
 pub const CLUSTER_KEY: &str = "portcullis-cluster";
-/// The reason of a call whose [`CLUSTER_KEY`] names another cluster.
+/// Error reason: the call's [`CLUSTER_KEY`] identifies another cluster.
 pub const OTHER_CLUSTER: &str = "OTHER_CLUSTER";
-/// The reason of a fault of this node.
+/// Error reason: an internal error on this node.
 pub const INTERNAL: &str = "INTERNAL";
 
 const WRITE: &str = "write";
@@ -41,19 +43,19 @@ const ADDRESS: &str = "address";
 const REFUSED: &str = "refused";
 const UNKNOWN: &str = "unknown";
 
-/// The longest message, in bytes: statuses travel in headers, which are limited.
+/// Statuses are sent in headers, whose size is limited.
 const MESSAGE_MAX: usize = 1024;
 
-/// What kind of refusal a reason is.
+/// The category of a refusal, which determines its gRPC code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// The request itself is wrong.
+    /// The request is invalid.
     Argument,
     /// The request id was used before.
     Reuse,
-    /// Something named is not there.
+    /// A resource of the given type does not exist.
     Absent(&'static str),
-    /// The state does not allow it.
+    /// The current state does not allow the request.
     Precondition,
     /// A limit is reached.
     Limit,
@@ -124,7 +126,7 @@ fn kind(reason: RefusalReason) -> Kind {
     }
 }
 
-/// A refusal of the ledger. Also for reads that do not find what is asked for.
+/// Returns the status for a ledger refusal. Also used for reads of missing resources.
 pub fn refused(refusal: &Refusal) -> Status {
     let reason = refusal.reason;
     let field = refusal.field.as_str();
@@ -155,7 +157,7 @@ pub fn refused(refusal: &Refusal) -> Status {
     Status::with_error_details(code, message(reason.as_str(), field, detail), details)
 }
 
-/// A field that cannot be. Nothing was proposed.
+/// Returns the status for a request that failed validation and was therefore never proposed.
 pub fn invalid(invalid: &InvalidField) -> Status {
     let reason = RefusalReason::InvalidArgument.as_str();
     let (field, why) = (cut(&invalid.field), cut(&invalid.reason));
@@ -164,7 +166,7 @@ pub fn invalid(invalid: &InvalidField) -> Status {
     Status::with_error_details(Code::InvalidArgument, message(reason, field, why), details)
 }
 
-/// A token that cannot be used.
+/// Returns the status for an invalid resume or page token.
 pub fn token(field: &str, error: TokenError) -> Status {
     let why = error.to_string();
     let mut details = details(error.reason(), &[(WRITE, REFUSED), (FIELD, field)]);
@@ -178,7 +180,7 @@ pub fn token(field: &str, error: TokenError) -> Status {
     Status::with_error_details(code, message(error.reason(), field, &why), details)
 }
 
-/// A watch or list that cannot be; `token_field` is the name of its token field.
+/// Returns the status for an invalid watch or list request. `token_field` is the name of the request's token field.
 pub fn unusable(token_field: &str, unusable: &Unusable) -> Status {
     match unusable {
         Unusable::Field(field) => invalid(field),
@@ -186,14 +188,15 @@ pub fn unusable(token_field: &str, unusable: &Unusable) -> Status {
     }
 }
 
-/// Somebody may not do this, or has not said who it is.
+/// Returns the status for an unauthenticated or unauthorised request.
 pub fn denied(code: Code, reason: &str, detail: &str) -> Status {
     let details = details(reason, &[(WRITE, REFUSED)]);
     Status::with_error_details(code, message(reason, "", cut(detail)), details)
 }
 
-/// A write that certainly had no effect, for a reason that is not the ledger's: `OVERLOADED` and `COMMAND_TOO_LARGE` have
-/// codes of their own, everything else (`NO_LEADER`, ...) is UNAVAILABLE. `retry_after` zero means never.
+/// Returns the status for a write that was rejected outside the ledger and is guaranteed to have no effect.
+/// `OVERLOADED`, `COMMAND_TOO_LARGE` and `COMMAND_UNREADABLE` have specific codes. Other reasons, such as `NO_LEADER`,
+/// map to UNAVAILABLE. A zero `retry_after` means that the client should not retry.
 pub fn not_applied(reason: &str, detail: &str, retry_after: Duration) -> Status {
     let code = match reason {
         "OVERLOADED" => Code::ResourceExhausted,
@@ -204,12 +207,12 @@ pub fn not_applied(reason: &str, detail: &str, retry_after: Duration) -> Status 
     passing(code, reason, detail, retry_after, &[(WRITE, REFUSED)])
 }
 
-/// A read that cannot be answered now, for example linearizable without a quorum.
+/// Returns the status for a read that cannot be served right now, such as a linearizable read without a quorum.
 pub fn unavailable(reason: &str, detail: &str, retry_after: Duration) -> Status {
     passing(Code::Unavailable, reason, detail, retry_after, &[])
 }
 
-/// A read that needs more time than the call has.
+/// Returns the status for a read that cannot finish within the call's deadline.
 pub fn timed_out(reason: &str, detail: &str) -> Status {
     Status::with_error_details(
         Code::DeadlineExceeded,
@@ -218,7 +221,7 @@ pub fn timed_out(reason: &str, detail: &str) -> Status {
     )
 }
 
-/// A write that may have taken or may still take effect.
+/// Returns the status for a write that may have taken effect or may still do so.
 pub fn unknown(detail: &str) -> Status {
     let detail = cut(detail);
     let written = portcullis_domain::mutant!(UnknownIsRefused, REFUSED, UNKNOWN);
@@ -226,7 +229,7 @@ pub fn unknown(detail: &str) -> Status {
     Status::with_error_details(Code::Unknown, text, details(OUTCOME_UNKNOWN, &[(WRITE, written)]))
 }
 
-/// An entry that the log does not have yet.
+/// Returns the status for an entry beyond the end of the log.
 pub fn beyond_head(entry: u64, log_size: u64) -> Status {
     let text = format!(
         "{ENTRY_BEYOND_HEAD} (entry): the log of this node has {log_size} entries, numbered from 0; {entry} is \
@@ -240,13 +243,13 @@ pub fn beyond_head(entry: u64, log_size: u64) -> Status {
     Status::with_error_details(Code::OutOfRange, text, details)
 }
 
-/// Readings that are not there.
+/// Returns the status for missing readings.
 pub fn reading_missing(field: &str, why: &str) -> Status {
     let text = message(READING_MISSING, field, cut(why));
     Status::with_error_details(Code::NotFound, text, details(READING_MISSING, &[(FIELD, field)]))
 }
 
-/// Another node runs the lane, and the device asked not to be relayed.
+/// Returns the status that redirects a device to its lane's node, for devices that opted out of relaying.
 pub fn lane_elsewhere(lane: LaneId, home: &LaneHome) -> Status {
     let LaneHome { node, address } = home;
     let text = format!("{LANE_ELSEWHERE} (hello.home_only): {lane} runs on {node} at {address}; attach there");
@@ -261,14 +264,14 @@ pub fn lane_elsewhere(lane: LaneId, home: &LaneHome) -> Status {
 /// The node that runs a lane.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaneHome {
-    /// Its id.
+    /// The node's id.
     pub node: NodeId,
-    /// Where it is reached.
+    /// The node's address.
     pub address: String,
 }
 
 impl LaneHome {
-    /// Where to attach, if that is why a device was refused.
+    /// Extracts the node to attach to from a `LANE_ELSEWHERE` status. Returns `None` for any other status.
     pub fn from_status(status: &Status) -> Option<Self> {
         let info = status.get_details_error_info()?;
         if info.domain != DOMAIN || info.reason != LANE_ELSEWHERE {
@@ -281,7 +284,8 @@ impl LaneHome {
     }
 }
 
-/// A fault of this node while reading. A write whose outcome is lost by a fault is [`unknown`].
+/// Returns the status for an internal error during a read. If an internal error hides the outcome of a write, use
+/// [`unknown`] instead.
 pub fn internal(detail: &str) -> Status {
     Status::with_error_details(
         Code::Internal,
@@ -322,32 +326,33 @@ fn cut(text: &str) -> &str {
     &text[..end]
 }
 
-/// What a status says about a write that got no response message.
+/// The outcome of a write that returned an error status instead of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WriteAnswer {
-    /// Certainly no effect.
+    /// The write is guaranteed to have had no effect.
     Refused {
-        /// The code.
+        /// The gRPC status code.
         code: Code,
-        /// Why, UPPER_SNAKE; empty if the status comes from something else than a node of ours.
+        /// The UPPER_SNAKE reason. Empty if the status did not come from a Portcullis node.
         reason: String,
         /// The field concerned, empty if none.
         field: String,
-        /// For a person.
+        /// A human-readable description.
         detail: String,
-        /// After this time the same request may be sent again; absent if the refusal is final.
+        /// The delay before the request may be retried, or `None` if the refusal is final.
         retry_after: Option<Duration>,
     },
-    /// It may have taken or may still take effect: ask again with the same request id and body.
+    /// The write may have taken effect or may still do so. Retry with the same request id and body.
     Unknown {
-        /// For a person.
+        /// A human-readable description.
         detail: String,
     },
 }
 
 impl WriteAnswer {
-    /// Reads a status. Whatever does not say that it is a refusal is unknown, and so are DEADLINE_EXCEEDED, CANCELLED and a
-    /// bare UNAVAILABLE; only refusals that happen before a node looks at the request are believed without details.
+    /// Classifies a status. The outcome is unknown unless the details mark it as a refusal, so DEADLINE_EXCEEDED,
+    /// CANCELLED and a bare UNAVAILABLE are unknown. Without details, only codes that are returned before a node
+    /// processes the request count as refusals.
     pub fn from_status(status: &Status) -> Self {
         let details = status.get_error_details();
         let ours = details.error_info().filter(|info| info.domain == DOMAIN);
@@ -373,7 +378,8 @@ impl WriteAnswer {
         }
     }
 
-    /// The same request, with the same id, may or must be sent again: after how long.
+    /// Returns the delay before retrying with the same request id, or `None` if the refusal is final. An unknown
+    /// outcome must be retried and has no delay.
     pub fn again_after(&self) -> Option<Duration> {
         match self {
             Self::Refused { retry_after, .. } => *retry_after,
@@ -388,7 +394,7 @@ mod tests {
 
     use super::*;
 
-    /// As a client gets it: through headers.
+    /// Passes a status through HTTP headers, as a client would receive it.
     fn received(status: &Status) -> Status {
         let mut headers = tonic::codegen::http::HeaderMap::new();
         status.add_header(&mut headers).unwrap();
@@ -408,11 +414,11 @@ mod tests {
                 retry_after,
             } = WriteAnswer::from_status(&status)
             else {
-                panic!("{reason} is a refusal");
+                panic!("{reason} should be a refusal");
             };
             assert_eq!((text.as_str(), field.as_str()), (reason.as_str(), "some.field"));
             assert!(detail.contains("what was found"));
-            // The ledger remembers its refusals, so repeating one is useless.
+            // The ledger stores its refusals, so a retry would get the same result.
             assert_eq!(retry_after, None);
             let details = status.get_error_details();
             assert!(text.len() <= 63);

@@ -1,4 +1,4 @@
-//! Holds on bills of lading, and those of other agencies than customs.
+//! Conversions for stops: holds on bills of lading, and holds by agencies other than customs.
 
 use portcullis_domain::ledger::{Ledger, StopRecord};
 use portcullis_domain::routing::BillNo;
@@ -9,19 +9,19 @@ use crate::announcement::decode_equipment;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::encode_stage;
 
-/// Precedes a bill's number in the position of a page of holds. No container number has a colon.
+/// Marks a pagination cursor as a bill number. This is unambiguous because container numbers contain no colon.
 const BILL: &str = "bill:";
 
-/// Reads the field `agency`; none if it is unspecified.
+/// Decodes the `agency` field. Returns `None` if it is unspecified.
 ///
 /// # Errors
-/// When it is not known.
+/// Fails if the value is unknown.
 pub fn decode_agency(value: i32) -> Result<Option<Agency>, InvalidField> {
     let find = |word: pb::Agency| Agency::ALL.into_iter().find(|one| encode_agency(*one) == word);
     (value != 0).then(|| invalid::known("agency", value, find)).transpose()
 }
 
-/// Writes an agency.
+/// Encodes an agency.
 pub fn encode_agency(agency: Agency) -> pb::Agency {
     match agency {
         Agency::Customs => pb::Agency::Customs,
@@ -30,18 +30,18 @@ pub fn encode_agency(agency: Agency) -> pb::Agency {
     }
 }
 
-/// Reads the field `bill`.
+/// Decodes the field `bill`.
 ///
 /// # Errors
-/// When it has no letter or digit, or is too long.
+/// Fails if the number is too long or has no letter or digit.
 pub fn decode_bill(text: &str) -> Result<BillNo, InvalidField> {
     invalid::parse("bill", text)
 }
 
-/// Reads which hold a request is about.
+/// Decodes the key of the hold that a request refers to. The agency defaults to customs.
 ///
 /// # Errors
-/// Unless it names either a container or a bill, and a known agency or none.
+/// Fails if the agency is unknown, or the request does not specify exactly one valid container or bill.
 pub fn decode_stop_key(equipment_id: &str, bill: &str, agency: i32) -> Result<StopKey, InvalidField> {
     let target = match (equipment_id, bill) {
         (_, "") => StopTarget::Container(decode_equipment("equipment_id", equipment_id)?),
@@ -52,10 +52,10 @@ pub fn decode_stop_key(equipment_id: &str, bill: &str, agency: i32) -> Result<St
     Ok(StopKey { target, agency })
 }
 
-/// Reads the field `after` of a request for holds; none for the first page.
+/// Decodes the pagination cursor `after` of a request to list holds. Returns `None` for the first page.
 ///
 /// # Errors
-/// When it is neither a container nor from [`encode_position`].
+/// Fails if `after` is neither a container number nor a result of [`encode_position`].
 pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> {
     Ok(match after.strip_prefix(BILL) {
         Some(bill) => Some(StopTarget::Bill(invalid::parse("after", bill)?)),
@@ -64,7 +64,7 @@ pub fn decode_position(after: &str) -> Result<Option<StopTarget>, InvalidField> 
     })
 }
 
-/// Writes the end of a page of holds.
+/// Encodes the last target on a page of holds as a pagination cursor.
 pub fn encode_position(last: &StopTarget) -> String {
     match last {
         StopTarget::Container(equipment) => equipment.to_string(),
@@ -93,7 +93,7 @@ pub(crate) fn encode_stop(stop: &Stop) -> pb::AgencyHold {
     }
 }
 
-/// Writes a hold in force, with its reason from the personal data store.
+/// Encodes an active hold. `reason` comes from the personal data store.
 pub fn encode_stop_record(ledger: &Ledger, record: &StopRecord, reason: String) -> pb::ContainerHold {
     let hold = encode_stop(&record.stop);
     let case = match &record.stop.key.target {
@@ -114,7 +114,7 @@ pub fn encode_stop_record(ledger: &Ledger, record: &StopRecord, reason: String) 
     }
 }
 
-/// The request to lift a hold, unless it has expired.
+/// Encodes the pending request to lift a hold, unless the request has expired.
 pub(crate) fn encode_lift_request(ledger: &Ledger, record: &StopRecord) -> Option<pb::PendingApproval> {
     let request = record.lift.as_ref().filter(|request| ledger.now() < request.ends)?;
     let hold = encode_stop_key(&record.stop.key);

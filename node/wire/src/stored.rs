@@ -1,4 +1,4 @@
-//! What the API shows of an inspection, read back by a client that judges it again.
+//! Decodes inspection data from API responses, for clients that re-evaluate stored cases.
 
 use portcullis_domain::evidence::{Evidence, Noted, ReadingRange, Score, Step};
 use portcullis_domain::id::{SampleNo, Timestamp};
@@ -9,19 +9,20 @@ use crate::announcement::decode_manifest;
 use crate::invalid::{self, InvalidField};
 use crate::vocabulary::{decode_ability, decode_any_modality, decode_finding, decode_weights};
 
-/// Reads a manifest without its parties, whose names are sealed.
+/// Decodes a manifest without its parties, whose names are sealed.
 ///
 /// # Errors
-/// When a field is invalid.
+/// Fails if a field is invalid.
 pub fn decode_stored_manifest(mut manifest: pb::Manifest) -> Result<Manifest, InvalidField> {
     manifest.parties.clear();
     decode_manifest(manifest, &[0; 16])
 }
 
-/// Reads evidence, with what it knew at the end of the pass as its only step. Findings of a later version are left out.
+/// Decodes evidence, using the total at the end of the pass as its only step. Skips findings with codes from a newer
+/// version.
 ///
 /// # Errors
-/// When a field is invalid or unknown.
+/// Fails if a field is invalid or has an unknown value.
 pub fn decode_stored_evidence(evidence: pb::Evidence) -> Result<Evidence, InvalidField> {
     let total = evidence.total.unwrap_or_default();
     let readings = evidence.readings.map(|range| {

@@ -1,4 +1,4 @@
-//! The writes in a batch of the `Submit` stream, and their results.
+//! Decodes the batched writes of the `Submit` stream and encodes their results.
 
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::outcome::Applied;
@@ -27,11 +27,11 @@ pub enum Kind {
     RecordExit,
 }
 
-/// Reads the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is called once for an
-/// announcement, an amendment or an exit, and must return random bytes.
+/// Decodes the write at `index` of a batch. `ruling_salt` is passed to [`write::decode_adjudicate`]; `new_salt` is
+/// called once for an announcement, an amendment or an exit, and must return random bytes.
 ///
 /// # Errors
-/// Names the first invalid field by its path in the batch.
+/// Returns the first invalid field, with its path within the batch.
 pub fn decode_submission(
     index: usize,
     submission: pb::Submission,
@@ -65,7 +65,7 @@ pub fn decode_submission(
     })
 }
 
-/// Writes the result of a write that was applied.
+/// Encodes the result of a write that was applied.
 pub fn encode_success(kind: Kind, applied: &Applied) -> pb::SubmitResult {
     let done = Some(write::encode_applied(applied));
     let result = match kind {
@@ -79,7 +79,8 @@ pub fn encode_success(kind: Kind, applied: &Applied) -> pb::SubmitResult {
     pb::SubmitResult { result: Some(result) }
 }
 
-/// [`encode_success`] for a write that may have gone without its text, which in a stream only a ruling can.
+/// Like [`encode_success`], but attaches `warning` if the write was applied without its text. In a stream, this can
+/// only happen to a ruling.
 pub fn encode_warned_success(kind: Kind, applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::SubmitResult {
     let mut encoded = encode_success(kind, applied);
     if let Some(Reply::Adjudicated(ruled)) = &mut encoded.result {
@@ -88,7 +89,7 @@ pub fn encode_warned_success(kind: Kind, applied: &Applied, warning: Option<pb::
     encoded
 }
 
-/// Writes the result of a write that failed, or whose outcome is unknown.
+/// Encodes the result of a write that failed, or whose outcome is unknown.
 pub fn encode_failure(status: &Status) -> pb::SubmitResult {
     let failure = pb::Failure {
         code: status.code().into(),

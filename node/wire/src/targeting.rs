@@ -1,4 +1,4 @@
-//! Targeting rules, holds and pending four-eyes approvals.
+//! Conversions for targeting rules, holds and pending four-eyes approvals.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, Principal, RuleName, RuleNo, Timestamp};
@@ -14,13 +14,13 @@ use crate::selection::{decode_channel, encode_channel, encode_sensor_list};
 use crate::stop::encode_lift_request;
 use crate::vocabulary::{decode_modality, encode_stage};
 
-/// The longest reason of a rule or a hold, and the longest instructions, in bytes.
+/// The maximum length of a rule's or hold's reason, and of a rule's instructions, in bytes.
 const NOTE_MAX: usize = 4096;
 
 /// Validates the note of a rule or a hold.
 ///
 /// # Errors
-/// When it is too long, or blank and required.
+/// Fails if `text` is too long, or is blank although `required`.
 pub fn check_note(field: &str, text: &str, required: bool) -> Result<(), InvalidField> {
     if required && text.trim().is_empty() {
         Err(InvalidField::missing(field))
@@ -32,10 +32,10 @@ pub fn check_note(field: &str, text: &str, required: bool) -> Result<(), Invalid
     }
 }
 
-/// Reads a rule. The caller stores its reason and instructions, and sets `note` to their commitment.
+/// Decodes a rule. The caller stores its reason and instructions, and sets `note` to their commitment.
 ///
 /// # Errors
-/// Names the first invalid field as the ledger's refusals do, or returns the error of `compile`.
+/// Returns the first invalid field, using the same field names as ledger refusals, or the error from `compile`.
 pub fn decode_rule(
     rule: &pb::RuleDefinition,
     caller: Principal,
@@ -45,7 +45,7 @@ pub fn decode_rule(
     if rule.name.parse::<RuleNo>().is_ok() {
         return Err(InvalidField::new(
             "name",
-            "it reads as the number of a rule; choose a name such as cheap-footwear",
+            "it looks like a rule number; choose a name such as cheap-footwear",
         ));
     }
     check_note("reason", &rule.reason, true)?;
@@ -72,7 +72,7 @@ pub fn decode_rule(
     })
 }
 
-/// Writes a rule, with its reason and instructions from the personal data store.
+/// Encodes a rule, with its reason and instructions from the personal data store.
 pub fn encode_rule(
     no: RuleNo,
     rule: &RuleRecord,
@@ -111,7 +111,7 @@ pub fn encode_rule(
     }
 }
 
-/// Writes a hold, with its reason from the personal data store.
+/// Encodes a hold, with its reason from the personal data store.
 pub fn encode_hold(
     equipment: &EquipmentId,
     hold: &Hold,
@@ -134,7 +134,7 @@ pub fn encode_hold(
     }
 }
 
-/// Writes the actions that wait for four-eyes approval, oldest first.
+/// Encodes the actions that wait for four-eyes approval, oldest first.
 pub fn encode_pending_approvals(ledger: &Ledger) -> Vec<pb::PendingApproval> {
     let approvals = ledger.approval_requests().map(|(action, request)| {
         let (inspection, hit) = match action {
@@ -160,7 +160,7 @@ pub fn encode_pending_approvals(ledger: &Ledger) -> Vec<pb::PendingApproval> {
     });
     let mut approvals: Vec<_> = approvals.collect();
     approvals.extend(ledger.stops().filter_map(|record| encode_lift_request(ledger, record)));
-    // All requests wait equally long.
+    // All requests have the same lifetime, so expiry order equals creation order.
     approvals.sort_by_key(|approval| (approval.expires_at_ms, approval.entry));
     approvals
 }

@@ -1,7 +1,8 @@
-//! Tokens: where a watch goes on, and where the next page of a list begins.
+//! Resume tokens for watches and page tokens for listings.
 //!
-//! A token is base64url without padding of: version byte, kind byte, cluster id, position, hash of the conditions, and
-//! four bytes of SHA-256 over all of that against typing errors. It carries no authority.
+//! A token is the unpadded base64url encoding of a version byte, a kind byte, the cluster id, the position, a hash of
+//! the filters, and a checksum. The checksum detects typos and is the first four bytes of the SHA-256 of the preceding
+//! fields. A token grants no permissions.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -12,33 +13,33 @@ use thiserror::Error;
 const VERSION: u8 = 1;
 const LENGTH: usize = 2 + 16 + 8 + 8 + 4;
 
-/// Why a token cannot be used, and what to do.
+/// The reason why a token was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum TokenError {
-    /// It is not one of ours, or not all of it.
+    /// The token is corrupt, truncated or not a Portcullis token.
     #[error("this token was not issued here; pass it exactly as it was received")]
     Malformed,
-    /// A newer program gave it out.
+    /// The token was issued by a newer binary.
     #[error("the token has version {0}, which this node does not support; list again without a token")]
     Version(u8),
-    /// It is for a watch and was given to a list, or the other way round.
+    /// A resume token was used as a page token, or vice versa.
     #[error("this token belongs to another call; resume tokens are for watching, page tokens for listing")]
     OtherCall,
-    /// Another cluster gave it out, perhaps before a restore.
+    /// The token was issued by another cluster, or by this one before a restore.
     #[error("the token belongs to cluster {0}, not this one; list again without a token")]
     OtherCluster(ClusterId),
-    /// The conditions are not those it was given out for.
+    /// The token was issued for different filters.
     #[error(
         "the filters differ from those that the token was issued for; repeat them exactly or start without a token"
     )]
     OtherConditions,
-    /// What it points to is not kept any more.
+    /// The data at the token's position is no longer retained.
     #[error("the token is too old: the data after it is no longer kept; list again without a token")]
     TooOld,
 }
 
 impl TokenError {
-    /// The reason in the API, UPPER_SNAKE.
+    /// Returns the UPPER_SNAKE error reason used in the API.
     pub fn reason(self) -> &'static str {
         match self {
             Self::Malformed => "TOKEN_MALFORMED",
@@ -51,20 +52,19 @@ impl TokenError {
     }
 }
 
-/// What a token is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum TokenKind {
     Resume = 1,
     Page = 2,
 }
 
-/// Hash of the conditions of a watch or list, which a token is good for.
+/// A hash of the filters of a watch or listing. A token is valid only for the same hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Conditions(pub [u8; 8]);
 
 impl Conditions {
-    /// From conditions in a canonical order, each a list of texts: order and repetition within a list must not matter to
-    /// the caller, who sorts first.
+    /// Hashes filters, given in canonical order as lists of strings. Order and duplicates within a list affect the
+    /// hash, so callers must first sort and deduplicate lists where these should not matter.
     pub fn of(lists: &[Vec<String>]) -> Self {
         let digest = Digest::of(&to_bytes(&lists.to_vec()));
         let mut first = [0; 8];
@@ -73,28 +73,28 @@ impl Conditions {
     }
 }
 
-/// A token to go on watching at `next`.
+/// Encodes a token that resumes a watch at entry `next`.
 pub fn encode_resume_token(cluster: ClusterId, next: EntryNo, conditions: Conditions) -> String {
     encode(TokenKind::Resume, cluster, next.0, conditions)
 }
 
-/// Reads a resume token: the entry to go on at.
+/// Decodes a resume token into the entry to resume at.
 ///
 /// # Errors
-/// When it is not one, or is for another cluster or other conditions.
+/// Fails if `text` is not a resume token, or was issued for another cluster or other filters.
 pub fn decode_resume_token(text: &str, cluster: ClusterId, conditions: Conditions) -> Result<EntryNo, TokenError> {
     decode(TokenKind::Resume, text, cluster, conditions).map(EntryNo)
 }
 
-/// A token for the page that begins after `last`.
+/// Encodes a token for the page that starts after `last`.
 pub fn encode_page_token(cluster: ClusterId, last: InspectionNo, conditions: Conditions) -> String {
     encode(TokenKind::Page, cluster, last.0, conditions)
 }
 
-/// Reads a page token: the last inspection of the page before.
+/// Decodes a page token into the last inspection of the previous page.
 ///
 /// # Errors
-/// When it is not one, or is for another cluster or other conditions.
+/// Fails if `text` is not a page token, or was issued for another cluster or other filters.
 pub fn decode_page_token(text: &str, cluster: ClusterId, conditions: Conditions) -> Result<InspectionNo, TokenError> {
     decode(TokenKind::Page, text, cluster, conditions).map(InspectionNo)
 }
@@ -116,7 +116,7 @@ fn encode(kind: TokenKind, cluster: ClusterId, position: u64, conditions: Condit
 }
 
 fn decode(kind: TokenKind, text: &str, cluster: ClusterId, conditions: Conditions) -> Result<u64, TokenError> {
-    // A length limit first, so that a huge text costs nothing.
+    // Reject oversized input before spending time on decoding it.
     if text.len() > 4 * LENGTH {
         return Err(TokenError::Malformed);
     }

@@ -1,11 +1,12 @@
-//! How far a cluster is with an upgrade, as operators see it.
+//! Encodes the progress of a cluster upgrade for operators.
 
 use portcullis_domain::id::NodeId;
 use portcullis_domain::ledger::{Behind, Ledger};
 use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 
-/// Writes how far the cluster is from the newest version that this program knows. `members`: those of the Raft group.
+/// Encodes the cluster's progress towards the newest version that this binary supports. `members` are the members of
+/// the Raft group.
 pub fn encode_upgrade(ledger: &Ledger, members: impl IntoIterator<Item = NodeId>) -> pb::UpgradeStatus {
     let newest = Version::NEWEST;
     let activation = ledger.version_activation();
@@ -85,7 +86,7 @@ mod tests {
             },
         }));
         let finished = encode_upgrade(&finished, [NodeId(1), NodeId(2)]);
-        assert_eq!(finished.behind, [], "who joins later was asked for its version");
+        assert_eq!(finished.behind, [], "nodes added later have their version checked when they join");
         assert_eq!(
             (finished.active_since_ms, finished.finished_by.as_str()),
             (Some(7), "ana via cli")

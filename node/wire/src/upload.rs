@@ -1,4 +1,4 @@
-//! Previews of documents, and lists of gate-outs.
+//! Conversions for document previews and uploaded gate-out lists.
 
 use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
@@ -14,10 +14,10 @@ use crate::context::Context;
 use crate::invalid::{self, InvalidField};
 use crate::write::encode_record_exit;
 
-/// The most goods, parties, seals, bills and findings of a previewed container.
+/// The maximum length of each list (goods, parties, seals, bills, findings) in a container preview.
 const PREVIEW_ITEMS_MAX: usize = 5;
 
-/// Summarises the command that a document has for one container.
+/// Summarises the command that a document produces for one container.
 pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&DocumentCommand>) -> pb::PreviewedContainer {
     let nothing = Manifest::default();
     let (kind, manifest): (&str, &Manifest) = match command {
@@ -61,7 +61,7 @@ fn first_items(items: impl Iterator<Item = impl ToString>) -> Vec<String> {
         .collect()
 }
 
-/// A row of a gate-out list, without its line and text.
+/// Encodes a row of a gate-out list. The caller adds the line number and text.
 pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb::GateOutRow {
     pb::GateOutRow {
         gate_out: Some(pb::GateOut {
@@ -75,10 +75,11 @@ pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb:
     }
 }
 
-/// The command for one container of a list, with a request id of its own; none if the container has changed since the preview.
+/// Builds the exit command for one container of a list, with a per-container request id. Returns `None` if the
+/// container's state has changed since the preview.
 ///
 /// # Errors
-/// When the number is invalid.
+/// Fails if the container number is invalid.
 pub fn decode_gate_out(
     context: &Context,
     seen: &pb::GateOut,
@@ -97,7 +98,7 @@ pub fn decode_gate_out(
     Ok(is_unchanged.then(|| context.command(ExternalBody::RecordExit { equipment, gate })))
 }
 
-/// The result of one gate-out. `applied` is none if it was skipped.
+/// Encodes the result of one gate-out. `applied` is `None` if the gate-out was skipped.
 pub fn encode_gate_out_result(equipment_id: String, applied: Option<&Applied>) -> pb::ContainerResult {
     let mut result = pb::ContainerResult {
         equipment_id,

@@ -1,4 +1,4 @@
-//! Local accounts.
+//! Conversions for local user accounts.
 
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, UserCommand};
@@ -15,7 +15,7 @@ use crate::login::digest_of_secret;
 /// Parses `person/ID`, or the ID alone.
 ///
 /// # Errors
-/// If it is not the name of a person.
+/// Fails if `text` is not a valid person name.
 pub fn parse_user_name(text: &str) -> Result<Name, InvalidId> {
     let text = text.trim();
     Name::new(NameKind::Person, text.strip_prefix("person/").unwrap_or(text))
@@ -50,7 +50,7 @@ fn invitation(secret: &str, lasts_ms: u64, reset: bool, reason: String) -> Resul
 /// Decodes an invitation that lasts for `lasts_ms` of port time.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_invite_user(request: pb::InviteUserRequest, lasts_ms: u64) -> Result<ExternalCommand, InvalidField> {
     if request.roles.is_empty() || request.roles.len() > Role::ALL.len() {
         return Err(InvalidField::new(
@@ -70,16 +70,16 @@ pub fn decode_invite_user(request: pb::InviteUserRequest, lasts_ms: u64) -> Resu
 /// Decodes a reset whose invitation lasts for `lasts_ms` of port time.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_reset_user(request: pb::ResetUserRequest, lasts_ms: u64) -> Result<ExternalCommand, InvalidField> {
     let change = invitation(&request.secret, lasts_ms, true, request.reason)?;
     command(request.context, &request.name, change, Vec::new())
 }
 
-/// Decodes a confirmation. `by_root`: the caller has a node's certificate.
+/// Decodes a request to confirm a user. `by_root` is true if the caller authenticated with a node certificate.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_confirm_user(request: pb::ConfirmUserRequest, by_root: bool) -> Result<ExternalCommand, InvalidField> {
     let change = UserChange::Confirmed {
         revision: request.revision,
@@ -89,10 +89,10 @@ pub fn decode_confirm_user(request: pb::ConfirmUserRequest, by_root: bool) -> Re
     command(request.context, &request.name, change, Vec::new())
 }
 
-/// Decodes a removal.
+/// Decodes a request to remove a user.
 ///
 /// # Errors
-/// Names the invalid field.
+/// Returns the first invalid field.
 pub fn decode_remove_user(request: pb::RemoveUserRequest) -> Result<ExternalCommand, InvalidField> {
     let reason = invalid::reason(request.reason)?;
     command(

@@ -1,4 +1,4 @@
-//! Visits: arrivals, permits to move, collectors and closures.
+//! Conversions for container visits: arrivals, permits to move, collectors and closures.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::event::Event;
@@ -18,13 +18,12 @@ use crate::invalid::{self, InvalidField};
 use crate::routing::{encode_arrival, encode_routing};
 use crate::stop::encode_stop;
 
-/// The most bills in the basic view of an inspection.
 const BASIC_BILLS: usize = 10;
 
-/// Reads the report of a discharge or gate-in.
+/// Decodes the report of a discharge or gate-in.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_record_arrival(request: pb::RecordArrivalRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::RecordArrival {
@@ -38,10 +37,10 @@ pub fn decode_record_arrival(request: pb::RecordArrivalRequest) -> Result<Extern
     })))
 }
 
-/// Reads a permit to move.
+/// Decodes a permit to move.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_permit_move(request: pb::PermitMoveRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::PermitMove {
@@ -53,10 +52,10 @@ pub fn decode_permit_move(request: pb::PermitMoveRequest) -> Result<ExternalComm
     })))
 }
 
-/// Reads the cancellation of a permit.
+/// Decodes the cancellation of a permit.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_cancel_permit(request: pb::CancelPermitRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::CancelPermit {
@@ -65,10 +64,10 @@ pub fn decode_cancel_permit(request: pb::CancelPermitRequest) -> Result<External
     })))
 }
 
-/// Reads the closing of a visit.
+/// Decodes a request to close a visit.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_close_visit(request: pb::CloseVisitRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::Close {
@@ -77,10 +76,10 @@ pub fn decode_close_visit(request: pb::CloseVisitRequest) -> Result<ExternalComm
     })))
 }
 
-/// Reads the order or a result of an NQR check.
+/// Decodes a request that orders an NQR check or reports its result.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_report_nqr(request: pb::ReportNqrRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Visit(VisitCommand::ReportNqr {
@@ -95,7 +94,7 @@ pub fn decode_report_nqr(request: pb::ReportNqrRequest) -> Result<ExternalComman
     })))
 }
 
-/// Writes a step of an NQR check.
+/// Encodes the status of an NQR check.
 pub fn encode_nqr_status(status: NqrStatus) -> pb::NqrStatus {
     match status {
         NqrStatus::Ordered => pb::NqrStatus::Ordered,
@@ -105,10 +104,11 @@ pub fn encode_nqr_status(status: NqrStatus) -> pb::NqrStatus {
     }
 }
 
-/// Reads an exit with its collector. Without one it is the command of every cluster version. `salt` is random.
+/// Decodes an exit and its collector. An exit without a collector uses the older command, which every cluster version
+/// supports. `salt` must be random.
 ///
 /// # Errors
-/// Names the first invalid field.
+/// Returns the first invalid field.
 pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let equipment = decode_equipment("equipment_id", &request.equipment_id)?;
@@ -148,7 +148,7 @@ pub fn decode_exit(request: pb::RecordExitRequest, salt: &[u8; 16]) -> Result<Ex
     }))
 }
 
-/// Writes as much of a visit as an audience may know; none if nothing is known.
+/// Encodes the parts of a visit that `audience` may see. Returns `None` if the result is empty.
 pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: bool) -> Option<pb::Visit> {
     let (visit, customs) = (&case.visit, audience == Audience::Customs);
     let mut routing = case.routing();
@@ -185,7 +185,7 @@ pub(crate) fn encode_visit(audience: Audience, case: &Inspection, all_bills: boo
     (shown != pb::Visit::default()).then_some(shown)
 }
 
-/// Names are sealed, and only customs gets the result of their screening.
+/// Encodes a collector with sealed names. Only customs receives the watch list screening result.
 pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb::Collector {
     let customs = audience == Audience::Customs;
     let check = match collector.identity_check {
@@ -215,7 +215,7 @@ pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closu
     }
 }
 
-/// Whether an event ends an unused permit without a `permit_cancelled` of its own.
+/// Returns whether an event implicitly cancels an unused permit, with no separate `permit_cancelled` event.
 pub(crate) fn voids_permit(event: &Event) -> bool {
     match event {
         Event::HoldPlaced { .. } | Event::StopApplied { .. } | Event::RelatedFindNoted { .. } => true,

@@ -1,4 +1,5 @@
-//! The words that all messages share: families, modalities, abilities, tiers, weights, findings, actor keys.
+//! Conversions for types shared by many messages: threat families, modalities, abilities, tiers, weights, findings and
+//! actor keys.
 
 use portcullis_domain::evidence::{Ability, Modality, ThreatFamily, Weights};
 use portcullis_domain::explanation::{Appearance, Place};
@@ -12,37 +13,37 @@ use portcullis_proto::v1 as pb;
 
 use crate::invalid::{self, InvalidField};
 
-/// A pair of functions from one table, so that the two directions cannot drift apart.
-macro_rules! words {
+/// Generates an enum's decoder and encoder from one variant list, so that they stay in sync.
+macro_rules! enum_conversions {
     ($($decode:ident $encode:ident $name:ident { $($variant:ident),* $(,)? })*) => {$(
-        #[doc = concat!("Reads a `", stringify!($name), "` out of the field named.")]
+        #[doc = concat!("Decodes a `", stringify!($name), "`. Errors are reported for `field`.")]
         ///
         /// # Errors
-        /// When it is not given or not known.
+        /// Fails if the value is unspecified or unknown.
         pub fn $decode(field: &str, value: i32) -> Result<$name, InvalidField> {
-            invalid::known(field, value, |word| match word {
+            invalid::known(field, value, |encoded| match encoded {
                 pb::$name::Unspecified => None,
                 $(pb::$name::$variant => Some($name::$variant),)*
             })
         }
 
-        #[doc = concat!("Writes a `", stringify!($name), "`.")]
-        pub fn $encode(word: $name) -> pb::$name {
-            match word { $($name::$variant => pb::$name::$variant,)* }
+        #[doc = concat!("Encodes a `", stringify!($name), "`.")]
+        pub fn $encode(value: $name) -> pb::$name {
+            match value { $($name::$variant => pb::$name::$variant,)* }
         }
     )*};
 }
 
-words! {
+enum_conversions! {
     decode_ability encode_ability Ability { Clear, Degraded, Shielded }
     decode_tier encode_tier Tier { Release, Review, Exam }
     decode_ruling encode_ruling Ruling { Release, Hold, Seize }
 }
 
-/// Reads a built-in family out of the field named.
+/// Decodes a built-in threat family. Errors are reported for `field`.
 ///
 /// # Errors
-/// When it is not given, not known or custom.
+/// Fails if the value is unspecified, unknown or custom.
 pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidField> {
     invalid::known(field, value, |word: pb::ThreatFamily| {
         let mut all = ThreatFamily::ALL.into_iter();
@@ -50,10 +51,10 @@ pub fn decode_family(field: &str, value: i32) -> Result<ThreatFamily, InvalidFie
     })
 }
 
-/// Reads a family that may be custom, from the fields `family` and `custom_family`.
+/// Decodes a family that may be custom, from the fields `family` and `custom_family`.
 ///
 /// # Errors
-/// When it is not given or not known, or the two fields disagree.
+/// Fails if the value is unspecified or unknown, or the two fields are inconsistent.
 pub fn decode_any_family(value: i32, custom_family: &str) -> Result<ThreatFamily, InvalidField> {
     if value == i32::from(pb::ThreatFamily::Custom) {
         return match ThreatFamily::named(invalid::parse("custom_family", custom_family)?) {
@@ -70,7 +71,7 @@ pub fn decode_any_family(value: i32, custom_family: &str) -> Result<ThreatFamily
     }
 }
 
-/// Writes a family. [`encode_custom_family`] writes the name of a custom one.
+/// Encodes a threat family. Use [`encode_custom_family`] for the name of a custom family.
 pub fn encode_family(family: ThreatFamily) -> pb::ThreatFamily {
     match family {
         ThreatFamily::Narcotics => pb::ThreatFamily::Narcotics,
@@ -83,15 +84,15 @@ pub fn encode_family(family: ThreatFamily) -> pb::ThreatFamily {
     }
 }
 
-/// Writes a `custom_family` field: empty for a built-in family.
+/// Encodes a `custom_family` field: empty for a built-in family.
 pub fn encode_custom_family(family: ThreatFamily) -> String {
     family.custom().map(|name| name.to_string()).unwrap_or_default()
 }
 
-/// Reads a modality that may be custom, from the fields `modality` and `sensor_kind`.
+/// Decodes a modality that may be custom, from the fields `modality` and `sensor_kind`.
 ///
 /// # Errors
-/// When it is not given or not known, or the two fields disagree.
+/// Fails if the value is unspecified or unknown, or the two fields are inconsistent.
 pub fn decode_any_modality(value: i32, sensor_kind: &str) -> Result<Modality, InvalidField> {
     if value == i32::from(pb::Modality::Custom) {
         return invalid::parse("sensor_kind", sensor_kind).map(Modality::Custom);
@@ -102,15 +103,15 @@ pub fn decode_any_modality(value: i32, sensor_kind: &str) -> Result<Modality, In
     }
 }
 
-/// Writes a `sensor_kind` field: empty for a built-in modality.
+/// Encodes a `sensor_kind` field: empty for a built-in modality.
 pub fn encode_sensor_kind(modality: Modality) -> String {
     modality.custom().map(|name| name.to_string()).unwrap_or_default()
 }
 
-/// Reads a built-in modality out of the field named. Its number is the same in the contract and in what is stored.
+/// Decodes a built-in modality, whose protobuf number equals its storage tag. Errors are reported for `field`.
 ///
 /// # Errors
-/// When it is not given or not known.
+/// Fails if the value is unspecified or unknown.
 pub fn decode_modality(field: &str, value: i32) -> Result<Modality, InvalidField> {
     invalid::known(field, value, |_: pb::Modality| {
         let mut all = Modality::ALL.into_iter();
@@ -118,17 +119,17 @@ pub fn decode_modality(field: &str, value: i32) -> Result<Modality, InvalidField
     })
 }
 
-/// Writes a modality. [`encode_sensor_kind`] writes the name of a custom one.
+/// Encodes a modality. Use [`encode_sensor_kind`] for the name of a custom modality.
 pub fn encode_modality(modality: Modality) -> pb::Modality {
     pb::Modality::try_from(i32::from(modality.tag())).unwrap_or(pb::Modality::Unspecified)
 }
 
-/// Writes what a device is told; the contract has the same names.
+/// Encodes a reason code sent to a device, by looking up the protobuf value with the same name.
 pub fn encode_device_reason(reason: &DeviceReason) -> pb::DeviceReason {
     pb::DeviceReason::from_str_name(&format!("DEVICE_REASON_{reason}")).unwrap_or(pb::DeviceReason::Unspecified)
 }
 
-/// Writes a stage; its lane travels in a field of its own.
+/// Encodes a stage without its lane, which is sent in a separate field.
 pub fn encode_stage(stage: Stage) -> pb::Stage {
     match stage {
         Stage::Announced => pb::Stage::Announced,
@@ -147,15 +148,15 @@ pub fn encode_stage(stage: Stage) -> pb::Stage {
     }
 }
 
-/// Reads a stage, without its lane, for filters: compare it with [`encode_stage`] of an inspection's stage.
+/// Decodes a stage for use in filters. The result has no lane, so compare it with the output of [`encode_stage`].
 ///
 /// # Errors
-/// When it is not given or not known.
+/// Fails if the value is unspecified or unknown.
 pub fn decode_stage(field: &str, value: i32) -> Result<pb::Stage, InvalidField> {
     invalid::known(field, value, |stage: pb::Stage| Some(stage))
 }
 
-/// Reads weights.
+/// Decodes weights.
 pub fn decode_weights(weights: pb::MilliDecibans) -> Weights {
     let pb::MilliDecibans {
         narcotics,
@@ -168,7 +169,7 @@ pub fn decode_weights(weights: pb::MilliDecibans) -> Weights {
     Weights([narcotics, explosives, nuclear, weapons, people, undeclared])
 }
 
-/// Writes weights.
+/// Encodes weights.
 pub fn encode_weights(weights: Weights) -> pb::MilliDecibans {
     let Weights([narcotics, explosives, nuclear, weapons, people, undeclared]) = weights;
     pb::MilliDecibans {
@@ -181,10 +182,10 @@ pub fn encode_weights(weights: Weights) -> pb::MilliDecibans {
     }
 }
 
-/// Reads a finding. Over-long texts are cut.
+/// Decodes a finding, truncating text that is too long.
 ///
 /// # Errors
-/// When the code is not known; `code` names it.
+/// Fails if the `code` field is unknown.
 pub fn decode_finding(finding: pb::Finding) -> Result<Finding, InvalidField> {
     Ok(Finding::new(
         invalid::parse("code", &finding.code)?,
@@ -193,7 +194,7 @@ pub fn decode_finding(finding: pb::Finding) -> Result<Finding, InvalidField> {
     ))
 }
 
-/// Writes a finding with the meaning of its code.
+/// Encodes a finding with the meaning of its code.
 pub fn encode_finding(finding: &Finding) -> pb::Finding {
     pb::Finding {
         code: finding.code.as_str().to_owned(),
@@ -234,10 +235,10 @@ fn encode_place(place: Place) -> pb::ImagePlace {
     }
 }
 
-/// Reads an actor key.
+/// Decodes an actor key.
 ///
 /// # Errors
-/// When no key is given, a shard does not exist or a terminal is not a label.
+/// Fails if the key is missing, the shard is out of range or the terminal is not a valid label.
 pub fn decode_actor_key(key: pb::ActorKey) -> Result<ActorKey, InvalidField> {
     use pb::actor_key::Key;
     match invalid::required("key", key.key)? {
@@ -246,7 +247,7 @@ pub fn decode_actor_key(key: pb::ActorKey) -> Result<ActorKey, InvalidField> {
             Ok(shard) if shard < FUSION_SHARDS => Ok(ActorKey::Fusion(shard)),
             _ => Err(InvalidField::new(
                 "fusion_shard",
-                format!("{shard} is not a shard; there are {FUSION_SHARDS}, from 0"),
+                format!("{shard} is not a shard; there are {FUSION_SHARDS}, numbered from 0"),
             )),
         },
         Key::SchedulerTerminal(terminal) => Ok(ActorKey::Scheduler(invalid::parse("scheduler_terminal", &terminal)?)),
@@ -255,7 +256,7 @@ pub fn decode_actor_key(key: pb::ActorKey) -> Result<ActorKey, InvalidField> {
     }
 }
 
-/// Writes an actor key.
+/// Encodes an actor key.
 pub fn encode_actor_key(key: &ActorKey) -> pb::ActorKey {
     use pb::actor_key::Key;
     let key = match key {
@@ -284,7 +285,7 @@ mod tests {
             assert_eq!(
                 written.as_str_name(),
                 name,
-                "the contract lacks it, or has it under another number"
+                "the protobuf value is missing or has a different number"
             );
         }
         for ability in [Ability::Clear, Ability::Degraded, Ability::Shielded] {

@@ -1,4 +1,4 @@
-//! What a watch asks for, and what a list asks for.
+//! Decodes and evaluates the filters of event watches and inspection listings.
 
 use std::collections::BTreeSet;
 
@@ -16,25 +16,25 @@ use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_toke
 use crate::visit::voids_permit;
 use crate::vocabulary::{decode_stage, encode_stage};
 
-/// The most values of one condition.
+/// The maximum number of values per filter condition.
 const VALUES_MAX: usize = 1000;
-/// Inspections on a page when the client does not say.
+/// The default number of inspections per page.
 pub const PAGE_SIZE: usize = 50;
-/// The most inspections on a page.
+/// The maximum number of inspections per page.
 pub const PAGE_SIZE_MAX: usize = 500;
 
-/// A request that cannot be: a field, or the token.
+/// A validation error in a watch, list or search request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unusable {
-    /// A field.
+    /// A field is invalid.
     #[error(transparent)]
     Field(#[from] InvalidField),
-    /// The token.
+    /// The resume or page token is invalid.
     #[error(transparent)]
     Token(#[from] TokenError),
 }
 
-/// Which events are wanted. All conditions hold; an empty one holds always.
+/// Selects the events of a watch. An event must match all conditions, and an empty condition matches every event.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct WatchFilter {
     inspections: BTreeSet<InspectionNo>,
@@ -44,7 +44,7 @@ pub struct WatchFilter {
 }
 
 impl WatchFilter {
-    /// The filter for these kinds of events; for all if there are none.
+    /// Creates a filter for the given event kinds. An empty list matches all kinds.
     pub fn of_kinds(kinds: &[String]) -> Self {
         Self {
             kinds: kinds.iter().cloned().collect(),
@@ -52,7 +52,7 @@ impl WatchFilter {
         }
     }
 
-    /// The conditions that a resume token is good for.
+    /// Returns the hash that binds resume tokens to this filter.
     pub fn conditions(&self) -> Conditions {
         fn texts<T: ToString>(values: &BTreeSet<T>) -> Vec<String> {
             values.iter().map(ToString::to_string).collect()
@@ -65,13 +65,13 @@ impl WatchFilter {
         ])
     }
 
-    /// The containers that are asked for by their ids.
+    /// Returns the container numbers in the filter.
     pub fn containers(&self) -> impl Iterator<Item = &EquipmentId> {
         self.equipment.iter()
     }
 
-    /// Whether an event is wanted, judged by what the audience may know of it. `equipment_of` knows the container of an inspection,
-    /// where the event does not name it.
+    /// Returns whether an event matches, considering only the parts visible to `audience`. `equipment_of` looks up an
+    /// inspection's container for events that do not include it.
     pub fn matches(
         &self,
         event: &Event,
@@ -96,8 +96,9 @@ impl WatchFilter {
         self.matches_outline(&event.kind, &subjects, event.may_leave.is_some(), equipment_of)
     }
 
-    /// Whether a terminal's version of an event may match although the event does not: a move between terminals sets the clearance
-    /// for both, and whatever ends a permit is `permit_cancelled` for its destination.
+    /// Returns whether an event could match after being rewritten for a terminal, even if the original does not. A move
+    /// between terminals sets the clearance for both, and any event that ends a permit appears as `permit_cancelled` to
+    /// the destination.
     pub fn may_match_at_terminal(&self, event: &Event) -> bool {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
@@ -110,7 +111,7 @@ impl WatchFilter {
         self.kinds.is_empty() || self.kinds.contains(kind)
     }
 
-    /// Whether it passes every hold and release of the containers that it asks for.
+    /// Returns whether the filter includes every hold and release of the selected containers.
     pub fn follows_clearance(&self) -> bool {
         self.wants_kind(CLEARANCE_CHANGED)
     }
@@ -149,16 +150,16 @@ impl WatchFilter {
 pub enum WatchFrom {
     /// At this entry.
     Entry(EntryNo),
-    /// At the first entry that was made then or after it.
+    /// At the first entry recorded at or after this time.
     Time(Timestamp),
-    /// At the end of the log, whatever comes next.
+    /// At the current end of the log, so that only new events are delivered.
     Now,
 }
 
-/// Reads what a watch asks for, and where it begins.
+/// Decodes a watch request into its filter and start position.
 ///
 /// # Errors
-/// Names the field, or says what is wrong with the token.
+/// Fails if a field or the resume token is invalid.
 pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(WatchFilter, WatchFrom), Unusable> {
     let inspections = invalid::list("inspections", request.inspections, VALUES_MAX, |number| {
         Ok(InspectionNo(number))
@@ -190,7 +191,7 @@ pub fn decode_watch(request: pb::WatchRequest, cluster: ClusterId) -> Result<(Wa
     Ok((filter, from))
 }
 
-/// Reads the field `kinds` of a filter.
+/// Decodes the field `kinds` of a filter.
 pub(crate) fn decode_kinds(kinds: Vec<String>) -> Result<Vec<String>, InvalidField> {
     invalid::list("kinds", kinds, VALUES_MAX, |kind| {
         if EVENT_KINDS.contains(&kind.as_str()) || kind == CLEARANCE_CHANGED {
@@ -208,26 +209,26 @@ pub(crate) fn decode_kinds(kinds: Vec<String>) -> Result<Vec<String>, InvalidFie
     })
 }
 
-/// Which inspections are wanted, how many, after which, and how much of each.
+/// A validated request to list inspections: filters, pagination and level of detail.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListQuery {
     stages: BTreeSet<i32>,
     terminal: Option<TerminalId>,
     prefix: String,
-    /// Only this container.
+    /// Restricts the results to this container.
     pub container: Option<EquipmentId>,
-    /// Closed inspections are wanted, instead of open ones.
+    /// Whether to list closed inspections instead of open ones.
     pub closed: bool,
-    /// How many at most.
+    /// The maximum number of results.
     pub page_size: usize,
-    /// Only those after this one.
+    /// The last inspection of the previous page.
     pub after: Option<InspectionNo>,
-    /// How much of each.
+    /// The level of detail of each result.
     pub view: InspectionView,
 }
 
 impl ListQuery {
-    /// The conditions that a page token is good for.
+    /// Returns the hash that binds page tokens to this query's filters.
     pub fn conditions(&self) -> Conditions {
         list_conditions(
             &self.stages,
@@ -237,7 +238,7 @@ impl ListQuery {
         )
     }
 
-    /// Whether an inspection is wanted; says nothing about the page.
+    /// Returns whether an inspection matches the filters, ignoring pagination.
     pub fn matches(&self, inspection: &Inspection) -> bool {
         (self.stages.is_empty() || self.stages.contains(&(encode_stage(inspection.stage) as i32)))
             && self
@@ -268,10 +269,10 @@ fn list_conditions(
     ])
 }
 
-/// Reads what a list asks for.
+/// Decodes a request to list inspections.
 ///
 /// # Errors
-/// Names the field, or says what is wrong with the token.
+/// Fails if a field or the page token is invalid.
 pub fn decode_list(request: pb::ListInspectionsRequest, cluster: ClusterId) -> Result<ListQuery, Unusable> {
     let stages: BTreeSet<i32> = invalid::list("stages", request.stages, VALUES_MAX, |stage| {
         decode_stage("", stage).map(|stage| stage as i32)
@@ -452,7 +453,7 @@ mod tests {
             ..nothing()
         };
         let resume_token = encode_resume_token(CLUSTER, EntryNo(9), filter(with).conditions());
-        // Order and repetition do not make other conditions.
+        // Order and duplicates do not affect the filter's hash.
         let again = pb::WatchRequest {
             lanes: vec![1, 2],
             resume_token: resume_token.clone(),
@@ -486,7 +487,7 @@ mod tests {
             ..Default::default()
         };
         let Err(Unusable::Field(invalid)) = decode_watch(request, CLUSTER) else {
-            panic!("it is refused")
+            panic!("expected a field error")
         };
         assert_eq!(invalid.field, "kinds[1]");
         assert!(invalid.reason.contains("departed"), "{invalid}");

@@ -1,4 +1,4 @@
-//! Webhooks: their commands, secrets, events and listing.
+//! Conversions for webhook commands, secrets, events and listings.
 
 use std::fmt;
 
@@ -30,7 +30,7 @@ const RELEASING_KINDS: [&str; 10] = [
     "selected",
 ];
 
-/// The HMAC key of a webhook. `Debug` leaves it out.
+/// The HMAC key of a webhook. The `Debug` output omits the key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(pub Vec<u8>);
 
@@ -40,15 +40,15 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Writes a secret as Standard Webhooks libraries read it.
+/// Encodes a secret in the format that Standard Webhooks libraries expect.
 pub fn encode_secret(secret: &Secret) -> String {
     format!("{SECRET_PREFIX}{}", STANDARD.encode(&secret.0))
 }
 
-/// Reads a secret.
+/// Decodes a secret.
 ///
 /// # Errors
-/// Names the field `secret`, and never quotes it.
+/// Fails if the secret is malformed. The error names the `secret` field but never includes its value.
 pub fn decode_secret(text: &str) -> Result<Secret, InvalidField> {
     let encoded = text.strip_prefix(SECRET_PREFIX);
     let key = encoded.and_then(|encoded| STANDARD_NO_PAD.decode(encoded.trim_end_matches('=')).ok());
@@ -58,18 +58,18 @@ pub fn decode_secret(text: &str) -> Result<Secret, InvalidField> {
         .ok_or_else(|| InvalidField::new("secret", why))
 }
 
-/// Reads the field `name`.
+/// Decodes the field `name`.
 ///
 /// # Errors
-/// When it is not a label.
+/// Fails if the name is not a valid label.
 pub fn decode_name(name: &str) -> Result<WebhookName, InvalidField> {
     invalid::parse("name", name)
 }
 
-/// Reads the field `target`. The node checks the URL against its allow list.
+/// Decodes the field `target`. The node checks the URL against its allow list.
 ///
 /// # Errors
-/// Names the field.
+/// Returns the first invalid field.
 pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, InvalidField> {
     let target = invalid::required("target", target)?;
     let read = || {
@@ -104,10 +104,10 @@ pub fn decode_target(target: Option<pb::WebhookTarget>) -> Result<Target, Invali
     read().within("target")
 }
 
-/// Reads the fields that all writes have, and adds the command.
+/// Decodes the fields common to all webhook writes and combines them with `command`.
 ///
 /// # Errors
-/// Names the field.
+/// Returns the first invalid field.
 pub fn decode_command(
     context: Option<pb::RequestContext>,
     name: &str,
@@ -117,7 +117,8 @@ pub fn decode_command(
     Ok(context.command(ExternalBody::Webhook { name, command }))
 }
 
-/// The salt of the record of a secret. A retry gets the same one, and so the same command; the secret itself cannot be guessed.
+/// Derives the salt for a secret's record from the request id, so that a retry produces an identical command. A
+/// predictable salt is safe because the secret is unguessable.
 pub fn salt(context: Option<&pb::RequestContext>) -> [u8; 16] {
     let (source, request) = context.map_or(("", ""), |context| (&context.source, &context.request_id));
     let digest = Digest::of(format!("webhook {source} {request}").as_bytes());
@@ -132,18 +133,18 @@ fn encode_target(target: &Target) -> pb::WebhookTarget {
     }
 }
 
-/// What is known about the deliveries of a webhook.
+/// The delivery status of a webhook.
 #[derive(Debug, Clone, Copy)]
 pub struct Delivery<'a> {
     /// The first entry that is neither delivered nor filtered out.
     pub next: u64,
     /// Why the last attempt failed.
     pub problem: Option<&'a str>,
-    /// Its alarm is raised.
+    /// Whether the webhook's alarm is raised.
     pub stalled: bool,
 }
 
-/// Writes a webhook for a listing.
+/// Encodes a webhook for a listing.
 pub fn encode_webhook(
     name: &WebhookName,
     webhook: &Webhook,
@@ -170,7 +171,7 @@ pub fn encode_webhook(
     }
 }
 
-/// The details of the event at `entry`, without the commitments to secrets.
+/// Encodes the details of the event at `entry`, omitting the commitments to secrets.
 pub(crate) fn encode_change(entry: EntryNo, name: &WebhookName, change: &WebhookChange) -> Details {
     let bare = |action: &str| pb::WebhookChange {
         name: name.to_string(),
@@ -215,7 +216,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::samples;
 
-    /// A sample of each kind of event about webhooks.
+    /// Returns a sample of each kind of webhook event.
     pub(crate) fn events() -> Vec<Event> {
         let name: WebhookName = "tos".parse().unwrap();
         let change = WebhookChange::Added {
@@ -248,7 +249,8 @@ pub(crate) mod tests {
                 Event::Selected { stage, .. } => *stage = Stage::Released,
                 _ => {}
             }
-            // A move only hands a release over, and a receiver that would miss the next hold does not get it.
+            // Moves are exempt: they only transfer an existing release, which is withheld from receivers that would
+            // miss a later hold.
             if event.clearance() == Some(true) && !matches!(event, Event::Moved { .. }) {
                 assert_eq!(target(&[event.kind()]).unwrap_err().field, "target.kinds");
                 assert!(target(&[event.kind(), CLEARANCE_CHANGED]).is_ok());

@@ -1,4 +1,4 @@
-//! Requests that write, as commands; and the effect of a command, as a client is told.
+//! Decodes write requests into ledger commands, and encodes the results as responses.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::event::Amendment;
@@ -15,10 +15,10 @@ use crate::lane::decode_lane_spec;
 use crate::visit::decode_exit;
 use crate::vocabulary::{decode_finding, decode_ruling, encode_finding, encode_stage};
 
-/// Reads a request to announce. `salt` is random, from whoever takes it in.
+/// Decodes an announcement request. The caller must supply a random `salt`.
 ///
 /// # Errors
-/// Names the first field that cannot be, by its path within the request. The same holds for the functions below.
+/// Returns the first invalid field with its path within the request, as do all decoders in this module.
 pub fn decode_announce(request: pb::AnnounceRequest, salt: &[u8; 16]) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let announcement = invalid::required("announcement", request.announcement)?;
@@ -26,10 +26,10 @@ pub fn decode_announce(request: pb::AnnounceRequest, salt: &[u8; 16]) -> Result<
     Ok(context.command(ExternalBody::Announce(announcement)))
 }
 
-/// Reads an officer's decision. `salt` is random, from whoever takes it in; none for clusters whose rulings never take two officers.
+/// Decodes an officer's ruling. `salt` must be random, or `None` for clusters whose rulings never require two officers.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_adjudicate(
     request: pb::AdjudicateRequest,
     salt: Option<[u8; 16]>,
@@ -55,7 +55,7 @@ pub fn decode_adjudicate(
     }))
 }
 
-/// Writes what became of it.
+/// Encodes the response to a ruling.
 pub fn encode_adjudicate(applied: &Applied) -> pb::AdjudicateResponse {
     pb::AdjudicateResponse {
         applied: Some(encode_applied(applied)),
@@ -63,10 +63,10 @@ pub fn encode_adjudicate(applied: &Applied) -> pb::AdjudicateResponse {
     }
 }
 
-/// Reads for how long an officer works on a case.
+/// Decodes an officer's request to reserve a case for a given duration.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_reserve_inspection(request: pb::ReserveInspectionRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Reserve {
@@ -75,10 +75,10 @@ pub fn decode_reserve_inspection(request: pb::ReserveInspectionRequest) -> Resul
     }))
 }
 
-/// Reads what is to change about an announcement. `salt` is random, from whoever takes it in.
+/// Decodes an amendment to an announcement. The caller must supply a random `salt`.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_amend_announcement(
     request: pb::AmendAnnouncementRequest,
     salt: &[u8; 16],
@@ -105,10 +105,10 @@ pub fn decode_amend_announcement(
     }))
 }
 
-/// Reads that an announcement is taken back.
+/// Decodes a request to withdraw an announcement.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_withdraw_announcement(request: pb::WithdrawAnnouncementRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(ExternalBody::Withdraw {
@@ -117,10 +117,10 @@ pub fn decode_withdraw_announcement(request: pb::WithdrawAnnouncementRequest) ->
     }))
 }
 
-/// Reads an exit that names nobody. Names need the salt of [`decode_exit`].
+/// Decodes an exit without a haulier, plate or driver. Those fields need a salt, so use [`decode_exit`] for them.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_record_exit(request: pb::RecordExitRequest) -> Result<ExternalCommand, InvalidField> {
     let named = [
         ("haulier", &request.haulier),
@@ -133,20 +133,20 @@ pub fn decode_record_exit(request: pb::RecordExitRequest) -> Result<ExternalComm
     }
 }
 
-/// Reads a report from the gate.
+/// Decodes a departure reported by a gate.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_report_departure(request: pb::ReportDepartureRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let equipment = decode_equipment("equipment_id", &request.equipment_id)?;
     Ok(context.command(ExternalBody::ReportDeparture { equipment }))
 }
 
-/// Reads a lane's definition.
+/// Decodes a request to define a lane.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_define_lane(request: pb::DefineLaneRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     let definition = invalid::required("definition", request.definition)?;
@@ -154,29 +154,29 @@ pub fn decode_define_lane(request: pb::DefineLaneRequest) -> Result<ExternalComm
     Ok(context.command(ExternalBody::DefineLane(spec)))
 }
 
-/// Reads a request to remove a lane.
+/// Decodes a request to remove a lane.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_remove_lane(request: pb::RemoveLaneRequest) -> Result<ExternalCommand, InvalidField> {
     Ok(decode_context(request.context)?.command(ExternalBody::RemoveLane {
         lane: LaneId(request.lane),
     }))
 }
 
-/// Reads a request to open a lane.
+/// Decodes a request to open a lane.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_open_lane(request: pb::OpenLaneRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(switch(LaneId(request.lane), true, request.reason)?))
 }
 
-/// Reads a request to close a lane.
+/// Decodes a request to close a lane.
 ///
 /// # Errors
-/// Names the first field that cannot be.
+/// Returns the first invalid field.
 pub fn decode_close_lane(request: pb::CloseLaneRequest) -> Result<ExternalCommand, InvalidField> {
     let context = decode_context(request.context)?;
     Ok(context.command(switch(LaneId(request.lane), false, request.reason)?))
@@ -191,7 +191,7 @@ fn switch(lane: LaneId, open: bool, reason: String) -> Result<ExternalBody, Inva
     })
 }
 
-/// Writes the effect of a command.
+/// Encodes the command number and log entry of an applied command.
 pub fn encode_applied(applied: &Applied) -> pb::Applied {
     pb::Applied {
         command_number: applied.number.0,
@@ -200,9 +200,9 @@ pub fn encode_applied(applied: &Applied) -> pb::Applied {
     }
 }
 
-/// Writes the answer to an announcement.
+/// Encodes the response to an announcement.
 pub fn encode_announce(applied: &Applied) -> pb::AnnounceResponse {
-    // The ledger answers an announcement with its inspection; 0 is no number.
+    // The ledger always returns an inspection for an announcement. The fallback 0 is not a valid number.
     let (inspection, known) = applied.answer.announced().unwrap_or((InspectionNo(0), false));
     let (stage, findings) = stage_and_findings(&applied.answer);
     let unchanged: &[AnnouncedField] = match &applied.answer {
@@ -219,7 +219,7 @@ pub fn encode_announce(applied: &Applied) -> pb::AnnounceResponse {
     }
 }
 
-/// Writes the answer to a change of an announcement.
+/// Encodes the response to an amendment.
 pub fn encode_amend_announcement(applied: &Applied) -> pb::AmendAnnouncementResponse {
     let (stage, findings) = stage_and_findings(&applied.answer);
     pb::AmendAnnouncementResponse {
@@ -230,7 +230,7 @@ pub fn encode_amend_announcement(applied: &Applied) -> pb::AmendAnnouncementResp
     }
 }
 
-/// Writes what is known about a container that a gate saw leave.
+/// Encodes the response to a recorded exit, including whether the container was free to leave.
 pub fn encode_record_exit(applied: &Applied) -> pb::RecordExitResponse {
     let (inspection, was_free) = match applied.answer {
         Answer::Exit { inspection, free } => (inspection, free),
@@ -251,12 +251,13 @@ fn stage_and_findings(answer: &Answer) -> (i32, Vec<pb::Finding>) {
             encode_stage(*stage).into(),
             findings.iter().map(encode_finding).collect(),
         ),
-        // A repeated request gets its first answer, also if a program gave it that knew no stage.
+        // A retry returns the stored original result, which may come from an older binary that did not record the
+        // stage.
         _ => (pb::Stage::Unspecified.into(), Vec::new()),
     }
 }
 
-/// [`encode_applied`] for a write that may have gone without its text.
+/// Like [`encode_applied`], but attaches `warning` if the write was applied without its text.
 pub fn encode_warned(applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::Applied {
     pb::Applied {
         warning: warning.map(Into::into),
@@ -424,7 +425,7 @@ mod tests {
             amendment, declaration, ..
         }) = amend(|request| request.priority = Some(0))
         else {
-            panic!("it is a change");
+            panic!("expected Amend");
         };
         assert_eq!(
             (amendment.priority, amendment.terminal, declaration),

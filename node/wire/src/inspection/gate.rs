@@ -1,15 +1,15 @@
-//! The release gate of an inspection: what keeps its container from being released.
+//! Encodes an inspection's release gate: the unmet conditions that block the container's release.
 
 use portcullis_domain::gate::Blocker;
 use portcullis_proto::v1 as pb;
 
 use crate::audience::Audience;
 
-/// Writes the open entries. Without a customs role, neither their kinds nor their number can be told.
+/// Encodes the unmet release conditions. Their kinds and number are hidden from clients without a customs role.
 pub(super) fn encode_gate(audience: Audience, blockers: &[Blocker]) -> Vec<pb::GateEntry> {
     match audience {
         Audience::Customs => blockers.iter().map(encode_entry).collect(),
-        // The freeze is no secret.
+        // A freeze is public information.
         Audience::Logistics if blockers == [Blocker::Frozen] => vec![encode_entry(&Blocker::Frozen)],
         Audience::Logistics => Vec::from_iter(blockers.first().map(|_| pb::GateEntry {
             kind: "customs".to_owned(),

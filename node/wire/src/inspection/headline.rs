@@ -1,4 +1,4 @@
-//! The headline of a case.
+//! Encodes the headline (one-sentence summary) of a case.
 
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::explanation::{Control, Decisive, Explanation, Headline, Observed, Reader, Status, headline};
@@ -9,7 +9,7 @@ use super::encode_reason;
 use crate::audience::Audience;
 use crate::vocabulary::{encode_custom_family, encode_family, encode_finding, encode_modality, encode_sensor_kind};
 
-/// Writes as much of the headline of a case as an audience may know. `explanation` is that of its conclusion.
+/// Encodes the parts of a case's headline that `audience` may see. `explanation` must explain the case's conclusion.
 pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Option<&Explanation>) -> pb::Headline {
     let reader = match audience {
         Audience::Customs => Reader::Customs,
@@ -18,7 +18,7 @@ pub fn encode_headline(audience: Audience, case: &Inspection, explanation: Optio
     encode(&headline(case, explanation, reader))
 }
 
-/// Writes the status and control of a case, without what the evidence says.
+/// Encodes a headline with the case's status and control, omitting the evidence.
 pub(crate) fn encode_status_headline(case: &Inspection) -> pb::Headline {
     encode(&Headline {
         cause: None,

@@ -1,4 +1,5 @@
-//! The reviews of an inspection's images. This is the only place that discloses readings, so it keeps second readings blind.
+//! Encodes an inspection's image reviews. Only this module discloses analysts' readings, so it must ensure that second
+//! readings stay blind.
 
 use portcullis_domain::image_review::{ImageReading, ImageReview, ImageSource, ImageVerdict, Round};
 use portcullis_domain::inspection::Inspection;
@@ -7,7 +8,8 @@ use portcullis_proto::v1::image_review::State;
 
 use crate::casework::encode_mark;
 
-/// Writes a review for customs, without texts. Its readings are none, or those of [`ImageReview::all_readings`].
+/// Encodes a review for customs, without comments and remarks. Includes either all of [`ImageReview::all_readings`] or
+/// no readings.
 pub fn encode_image_review(case: &Inspection, review: &ImageReview) -> pb::ImageReview {
     let state = match (review.settled, review.outcome) {
         (Some(_), Some(_)) => State::Settled,
@@ -15,7 +17,7 @@ pub fn encode_image_review(case: &Inspection, review: &ImageReview) -> pb::Image
         (None, _) if review.awaits() == Some(Round::Arbitration) => State::Disputed,
         (None, _) => State::Waiting,
     };
-    // The review of a reassigned scan goes on with its readings at the other container.
+    // If a scan is reassigned, its review and readings move to the other container.
     let mut detached = case.scans.iter().filter(|one| one.detached);
     let moved = state == State::Cancelled && detached.any(|one| review.task.source == ImageSource::Scan(one.scan.id));
     let disclosed = review.all_readings().filter(|_| state != State::Waiting && !moved);

@@ -1,4 +1,4 @@
-//! The documents and reports of an inspection: each seal, bill and mass with its source.
+//! Encodes an inspection's declarations and reports, showing the source of each seal, bill and mass.
 
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::Manifest;
@@ -8,7 +8,7 @@ use portcullis_proto::v1 as pb;
 use crate::announcement::encode_document;
 use crate::routing::encode_routing;
 
-/// Its declarations, then its reports.
+/// Encodes the case's declarations, followed by its reports.
 pub(super) fn encode_reports(case: &Inspection) -> Vec<pb::ContainerReport> {
     let declared = case.each_declaration().iter().map(|one| match ReportKind::of(one) {
         ReportKind::Document => encode_content("declaration", one),

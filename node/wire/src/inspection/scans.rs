@@ -1,4 +1,4 @@
-//! The scans of an inspection, with their verdicts.
+//! Encodes an inspection's scans and their verdicts.
 
 use portcullis_domain::fusion::Verdict;
 use portcullis_domain::id::{Digest, EntryNo, Timestamp};

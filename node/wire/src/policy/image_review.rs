@@ -1,4 +1,4 @@
-//! The policy section about image review.
+//! Conversions for the image review section of a policy.
 
 use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::policy::RULES_MAX;
@@ -25,7 +25,7 @@ pub(super) fn decode(section: pb::PolicyImageReview) -> Result<ImageReviewPolicy
     })
 }
 
-/// Only customs may know which images go unread.
+/// Redacts the section for everyone but customs, because it reveals which images are not reviewed.
 pub(super) fn encode(section: &ImageReviewPolicy, audience: Audience) -> pb::PolicyImageReview {
     match audience {
         Audience::Logistics => pb::PolicyImageReview {

@@ -1,4 +1,4 @@
-//! Which terminal had a container at an entry of the log.
+//! Tracks which terminal had custody of a container at a given log entry.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
@@ -7,7 +7,7 @@ use portcullis_domain::id::{EntryNo, TerminalId};
 use super::Reader;
 use crate::visit::voids_permit;
 
-/// The container that an event names, as its subject or in the name of an alarm.
+/// Returns the container that an event refers to, either as its subject or in an alarm name.
 pub fn container_of(event: &Event) -> Option<EquipmentId> {
     event.subjects().equipment
 }
@@ -15,32 +15,32 @@ pub fn container_of(event: &Event) -> Option<EquipmentId> {
 /// How a container relates to a reader's terminals at one entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Custody {
-    /// It is at one of them.
+    /// The container is at one of the reader's terminals.
     Own,
-    /// It is at another terminal.
+    /// The container is at another terminal.
     Foreign,
-    /// The entry moves it to one of them.
+    /// The entry moves the container to one of the reader's terminals.
     MovedIn {
-        /// Its clearance, whose events the reader did not get.
+        /// The container's current clearance. The reader did not receive the events that set it.
         may_leave: bool,
     },
-    /// The entry moves it to another terminal.
+    /// The entry moves the container from the reader's terminals to another terminal.
     MovedOut,
-    /// It is at another terminal, and has a permit to move to one of them.
+    /// The container is at another terminal and has a permit to move to one of the reader's terminals.
     Expected,
-    /// The entry ends that permit without an arrival.
+    /// The entry ends a permit to move to the reader's terminal before the container has arrived.
     NoLongerExpected,
 }
 
-/// The terminal and clearance of one inspection, from its events.
+/// The terminal and clearance of one inspection, derived from its events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Whereabouts {
     terminal: TerminalId,
-    /// The entry of the last move, and the terminal before it.
+    /// The entry of the last move, and the terminal that the container left.
     moved: Option<(EntryNo, TerminalId)>,
-    /// The destination of its permit to move, and whether that covers the way back.
+    /// The destination of the current permit to move, and whether the permit covers the return trip.
     permit: Option<(TerminalId, bool)>,
-    /// The entry that last cancelled or replaced a permit, and its destination.
+    /// The entry that last cancelled or replaced a permit, and that permit's destination.
     cancelled: Option<(EntryNo, TerminalId)>,
     in_transit: bool,
     may_leave: bool,
@@ -48,7 +48,7 @@ pub struct Whereabouts {
 }
 
 impl Whereabouts {
-    /// The state after an announcement; none for any other event.
+    /// Returns the initial state if `event` is an announcement, and `None` otherwise.
     pub fn announced(event: &Event) -> Option<Self> {
         let Event::Announced { announcement, .. } = event else {
             return None;
@@ -64,7 +64,7 @@ impl Whereabouts {
         })
     }
 
-    /// Applies the next event of the inspection. Applying the last one again changes nothing.
+    /// Applies the inspection's next event. Reapplying the most recent event has no effect.
     pub fn follow(&mut self, entry: EntryNo, event: &Event) {
         self.follow_permit(entry, event);
         if let Event::Amended { amendment, .. } | Event::Moved { amendment, .. } = event
@@ -100,7 +100,7 @@ impl Whereabouts {
                     self.permit = returns.then(|| (self.terminal.clone(), false));
                     None
                 }
-                // It has turned back.
+                // The container has returned to its origin.
                 None if std::mem::take(&mut self.in_transit) => self.permit.take(),
                 None => None,
             },
@@ -113,12 +113,12 @@ impl Whereabouts {
         }
     }
 
-    /// Whether its visit has ended.
+    /// Returns whether the container's visit has ended.
     pub fn is_closed(&self) -> bool {
         self.closed
     }
 
-    /// The custody at `entry`, up to which all events of the inspection were applied.
+    /// Returns the custody at `entry`. All of the inspection's events up to that entry must have been applied.
     pub fn custody(&self, reader: &Reader, entry: EntryNo) -> Custody {
         let before = match &self.moved {
             Some((at, from)) if *at == entry => from,

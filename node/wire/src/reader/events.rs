@@ -1,4 +1,5 @@
-//! Events as a restricted reader gets them. What is not listed here is withheld, unless it changes the clearance of an own container.
+//! Redacts events for restricted readers. Event kinds not listed here are withheld, unless they change the clearance of
+//! a container at one of the reader's terminals.
 
 use portcullis_domain::event::{Event, Leaf, events_in};
 use portcullis_domain::id::{EntryNo, InspectionNo};
@@ -11,10 +12,11 @@ use crate::audience::{WITHHELD, WITHHELD_TEXT};
 use crate::event::encode_event_for;
 
 impl Reader {
-    /// Writes as much of a leaf as it may know. Only an event without `redacted` may be accompanied by the bytes of its leaf.
+    /// Encodes the parts of a leaf that the reader may see. The raw leaf bytes may be sent along only if `redacted` is
+    /// not set on the result.
     ///
-    /// `custody` has the inspections of the event, or the latest one of its container if it names none. For a reader that is
-    /// limited to terminals, an inspection that is missing there is foreign.
+    /// `custody` covers the event's inspections or, if the event has none, its container's latest inspection. For a
+    /// reader limited to terminals, an inspection missing from `custody` counts as foreign.
     pub fn encode_event(&self, entry: EntryNo, leaf: &Leaf, custody: &[(InspectionNo, Custody)]) -> pb::Event {
         let mut shown = encode_event_for(self.audience, entry, leaf);
         if !self.is_restricted() || shown.kind == WITHHELD {
@@ -32,7 +34,7 @@ impl Reader {
             shown.inspections.retain(|no| known.iter().any(|(own, _)| own.0 == *no));
             match known.first() {
                 None => return withheld(&shown),
-                // The terminal gets no later hold, so no release may stand.
+                // The former terminal will not be notified of later holds, so revoke any release.
                 Some((_, Custody::MovedOut)) => {
                     shown.may_leave = Some(false);
                     return outline(shown);
@@ -55,7 +57,7 @@ impl Reader {
     fn reduce(&self, event: &Event, shown: pb::Event) -> pb::Event {
         use Event as E;
         match event {
-            // It lists the inspections of a whole document.
+            // This event lists all inspections of a document, including those at other terminals.
             E::DocumentStored(_) if self.terminals.is_some() => withheld(&shown),
             E::Founded { .. } | E::LaneModeSet { .. } => outline(shown),
             E::AlarmRaised { alarm, .. }
@@ -74,7 +76,7 @@ impl Reader {
             | E::Assigned { .. }
             | E::PassStarted { .. }
             | E::Aborted { .. } => shown,
-            // The audience gets only their public fields.
+            // Encoding for the audience has already reduced these to their public fields.
             E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => shown,
             E::StandingPermitSet { from, to, .. } if self.covers(from) || self.covers(to) => shown,
             events_in!(Scan) | events_in!(Ruling) if !self.status_only => shown,
@@ -87,7 +89,7 @@ impl Reader {
     }
 }
 
-/// Only the position and time.
+/// Returns a placeholder with only the event's log position and time.
 fn withheld(shown: &pb::Event) -> pb::Event {
     outline(pb::Event {
         entry: shown.entry,
@@ -98,7 +100,7 @@ fn withheld(shown: &pb::Event) -> pb::Event {
     })
 }
 
-/// Also the kind, subjects and clearance.
+/// Strips the actor and details, leaving the position, time, kind, subjects and clearance.
 fn outline(shown: pb::Event) -> pb::Event {
     pb::Event {
         actor: None,
@@ -109,7 +111,7 @@ fn outline(shown: pb::Event) -> pb::Event {
     }
 }
 
-/// Also the tier or ruling, which `detail_json` has under `key`.
+/// Like `outline`, but also retains the tier or ruling, which is written to `detail_json` under `key`.
 fn decision_only(mut shown: pb::Event, key: &str, decision: &str) -> pb::Event {
     let mut details = shown.details.take();
     match &mut details {
@@ -126,7 +128,7 @@ fn decision_only(mut shown: pb::Event, key: &str, decision: &str) -> pb::Event {
     }
 }
 
-/// Also the name of the alarm.
+/// Like `outline`, but retains the alarm's details, such as its name, without the free text.
 fn without_alarm_texts(mut shown: pb::Event) -> pb::Event {
     let mut details = shown.details.take();
     match &mut details {

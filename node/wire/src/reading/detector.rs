@@ -1,4 +1,4 @@
-//! Type, resolution and energy windows of a gamma detector.
+//! Conversions for a gamma detector's material, resolution and energy windows.
 
 use portcullis_domain::reading::{DetectorDescription, DetectorMaterial, EnergyWindow, WINDOWS_MAX};
 use portcullis_proto::v1 as pb;
@@ -15,7 +15,7 @@ pub(super) fn decode_description(
             format!("it is {width}; give a width above 0 and up to 662 keV, or none"),
         ));
     }
-    // Devices written for 0.2.0 do not know the field.
+    // Drivers written for 0.2.0 do not send this field.
     let declared = (material != pb::DetectorMaterial::Unspecified as i32).then(|| {
         invalid::known("material", material, |material| match material {
             pb::DetectorMaterial::Unspecified => None,

@@ -1,4 +1,4 @@
-//! Strips of a transmission image, and threat reports about it.
+//! Conversions for X-ray transmission image strips and threat reports.
 
 use portcullis_domain::reading::{
     AbilityAssessment, AlarmDecision, BoundingBox, EnergyImage, ImageStrip, References, RowRange, STRIP_ENERGIES_MAX,
@@ -73,7 +73,7 @@ fn decode_energy(energy: &pb::EnergyImage, pixels: usize, height: u32) -> Result
     })
 }
 
-/// Exactly `count` values of 16 bits, big-endian.
+/// Decodes exactly `count` big-endian 16-bit values.
 fn decode_words(field: &str, bytes: &[u8], count: usize) -> Result<Vec<u16>, InvalidField> {
     if bytes.len() != count.saturating_mul(2) {
         return Err(InvalidField::new(
@@ -86,7 +86,7 @@ fn decode_words(field: &str, bytes: &[u8], count: usize) -> Result<Vec<u16>, Inv
 }
 
 fn encode_words(words: &[u16]) -> Vec<u8> {
-    // Without iterators, which are many times slower in the unoptimised build that runs the demo.
+    // Avoids iterators, which are many times slower in the unoptimised build that runs the demo.
     let mut bytes = vec![0; 2 * words.len()];
     let (mut from, mut to) = (words, &mut bytes[..]);
     while let ([word, words @ ..], [high, low, rest @ ..]) = (from, to) {
@@ -96,7 +96,7 @@ fn encode_words(words: &[u16]) -> Vec<u8> {
     bytes
 }
 
-/// Some columns of an X-ray image.
+/// Encodes a strip, which is a range of columns of an X-ray image.
 pub fn encode_strip(strip: &ImageStrip) -> pb::ImageStrip {
     pb::ImageStrip {
         first_column: strip.first_column,
@@ -166,7 +166,7 @@ fn decode_object(object: pb::ThreatObject) -> Result<ThreatObject, InvalidField>
             pb::ThreatCategory::Anomaly => Some(ThreatCategory::Anomaly),
             pb::ThreatCategory::Other => Some(ThreatCategory::Other),
         })?,
-        // Never assumed: a toolkit in use takes "nothing was in the way" for granted.
+        // Deliberately required: an existing toolkit defaults to "no interference", which must never be assumed.
         ability: invalid::known("ability", object.ability, |ability| match ability {
             pb::AbilityAssessment::Unspecified => None,
             pb::AbilityAssessment::NoInterference => Some(AbilityAssessment::NoInterference),

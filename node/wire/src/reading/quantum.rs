@@ -1,4 +1,4 @@
-//! Readings of quantum sensors: echoes of quadrupole resonance and magnetic profiles.
+//! Conversions for quantum sensor readings: nuclear quadrupole resonance (NQR) echoes and magnetic profiles.
 
 use portcullis_domain::reading::{
     Iq, MAGNETIC_SENSORS_MAX, MAGNETIC_VALUES_MAX, MagneticProfile, MagneticSensor, NQR_SAMPLES_MAX, NqrWaveform,

@@ -1,4 +1,4 @@
-//! Analyses of a swab.
+//! Conversions for ion mobility analyses of trace swabs.
 
 use portcullis_domain::reading::{
     CALIBRATED_IONS_MAX, Calibrant, CalibratedIon, DRIFT_POINTS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose,

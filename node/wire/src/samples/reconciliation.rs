@@ -1,4 +1,4 @@
-//! Events about deliveries, standing permits, reports and withdrawals.
+//! Sample events for deliveries, standing permits, reports and withdrawals.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{InspectionNo, Timestamp};
@@ -8,7 +8,7 @@ use portcullis_domain::visit::Cause;
 
 use super::{SECRET, announcement, equipment};
 
-/// Only the first is the same for every audience.
+/// Returns the sample events. Only the first is encoded identically for every audience.
 pub(crate) fn reconciliation_events() -> Vec<Event> {
     let (inspection, terminal) = (InspectionNo(9), || announcement().terminal);
     let cause = || Cause::List("ofac".parse().unwrap());

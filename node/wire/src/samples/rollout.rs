@@ -1,4 +1,4 @@
-//! Samples of the events of a rollout.
+//! Sample rollout events.
 
 use portcullis_domain::event::{Event, events_in};
 use portcullis_domain::id::{EntryNo, LaneId, Timestamp};
@@ -7,7 +7,7 @@ use portcullis_domain::rollout::{Band, Canary, Comparison, Side};
 
 use super::{SECRET, concluded, with_golden_events};
 
-/// Those about an observe-only lane.
+/// Returns events for an observe-only lane.
 pub(crate) fn observing_events() -> Vec<Event> {
     let case = concluded(&Policy::first());
     let conclusion = case.conclusion.as_deref().unwrap();
@@ -27,7 +27,7 @@ pub(crate) fn observing_events() -> Vec<Event> {
     ]
 }
 
-/// Those for customs alone.
+/// Returns events about a candidate policy, which only customs may see.
 pub(crate) fn candidate_events() -> Vec<Event> {
     let (case, policy) = (concluded(&Policy::first()), Policy::first().digest());
     let verdict = &case.conclusion.as_deref().unwrap().verdict;

@@ -1,4 +1,4 @@
-//! Events about scanners and scans. Whatever is for customs alone is [`SECRET`].
+//! Sample events for scanners and scans. Customs-only text is set to [`SECRET`].
 
 use std::sync::Arc;
 

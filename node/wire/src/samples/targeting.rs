@@ -14,7 +14,7 @@ use portcullis_domain::targeting::{Action, Condition, Expr, RuleSpec};
 
 use super::{concluded, equipment, with_golden_events};
 
-/// Stands in every confidential text.
+/// A marker included in every confidential text, so that tests can detect leaks.
 pub(crate) const SECRET: &str = "tip-off";
 const COMMITMENT: Digest = Digest([0xc0; 32]);
 
@@ -91,7 +91,7 @@ fn examination() -> Examination {
     }
 }
 
-/// An inspection without a conclusion that is on hold and was examined, and whose seizure was reversed.
+/// Returns an examined inspection that is on hold, has a reversed seizure and has no conclusion.
 pub(crate) fn examined() -> Inspection {
     let mut case = concluded(&selective_policy());
     (case.conclusion, case.stage) = (None, Stage::Held);
@@ -108,7 +108,8 @@ pub(crate) fn examined() -> Inspection {
     case
 }
 
-/// Every confidential kind outside rollouts and webhooks; twice where a field decides how much of it is disclosed.
+/// Returns an event of every confidential kind, except for rollouts and webhooks. A kind appears twice if one of its
+/// fields affects how much is disclosed.
 pub(crate) fn targeting_events() -> Vec<Event> {
     let (inspection, rule) = (InspectionNo(9), RuleNo(4));
     let reason = || SECRET.to_owned();

@@ -1,4 +1,4 @@
-//! Events about movements and agencies' holds. Whatever is for customs alone is [`SECRET`].
+//! Sample events for movements and agency holds. Customs-only text is set to [`SECRET`].
 
 use std::sync::Arc;
 

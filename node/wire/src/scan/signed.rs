@@ -1,4 +1,4 @@
-//! A record's signature and signed bytes, as the personal data store keeps them.
+//! The storage format of a scan record's signature and signed bytes in the personal data store.
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
 use portcullis_domain::equipment::EquipmentId;
@@ -13,7 +13,7 @@ type Stored = (Vec<String>, (Vec<u8>, Vec<u8>));
 /// The content that `Scan::record` commits to.
 #[derive(Debug, Clone, Default)]
 pub struct SignedRecord {
-    /// The names of its files, in order.
+    /// The names of the record's files, in order.
     pub file_names: Vec<String>,
     /// The result of [`Submission::signed_bytes`].
     pub message: Vec<u8>,
@@ -26,9 +26,9 @@ pub struct SignedRecord {
 pub struct SignedFields {
     /// The id of the scan.
     pub id: Digest,
-    /// Its revision.
+    /// The record's revision digest.
     pub revision: Digest,
-    /// Its container numbers.
+    /// The container numbers in the record.
     pub containers: Vec<EquipmentId>,
     /// The vendor's results.
     pub findings: Vec<Finding>,
@@ -51,7 +51,7 @@ impl SignedRecord {
         to_bytes::<Stored>(&(self.file_names, (self.message, self.signature)))
     }
 
-    /// Reads the stored form; none if it is malformed.
+    /// Decodes the stored form. Returns `None` if it is malformed.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (file_names, (message, signature)) = from_bytes::<Stored>(bytes).ok()?;
         Some(Self {
@@ -61,7 +61,7 @@ impl SignedRecord {
         })
     }
 
-    /// Decodes the signed message; none if it is malformed.
+    /// Decodes the signed message. Returns `None` if it is malformed.
     pub fn fields(&self) -> Option<SignedFields> {
         let (names, public) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
         decode_fields(public, Digest(*names)).ok()

@@ -1,4 +1,4 @@
-//! A submitted scan record: its limits, its identity, and the bytes that a gateway signs.
+//! Validates submitted scan records, and derives their ids and the bytes that a gateway signs.
 
 use portcullis_domain::codec::{Canonical as _, to_bytes};
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
@@ -14,57 +14,57 @@ use prost::bytes::Bytes;
 use super::{KINDS, decode_scanner_name};
 use crate::invalid::{self, InvalidField};
 
-/// The largest request.
+/// The maximum size of a request.
 pub const REQUEST_BYTES_MAX: usize = 64 << 20;
-/// The largest file.
+/// The maximum size of a file.
 pub const FILE_BYTES_MAX: usize = 30 << 20;
-/// The most images of a record, and the most files of each other kind that is interpreted.
+/// The maximum number of files per record for each interpreted kind, such as images.
 pub const INTERPRETED_MAX: usize = 4;
-/// The most alarms of a record, and the most failures and problems.
+/// The maximum length of each of a record's lists of alarms, failures and problems.
 pub const REMARKS_MAX: usize = 8;
-/// The longest plate, staff name or remark.
+/// The maximum length of a licence plate, staff name or remark.
 pub const NAME_BYTES_MAX: usize = 256;
 const FILE_NAME_MAX: usize = 512;
 pub(super) const SIGNING_CONTEXT: &[u8] = b"portcullis.scan.v1\0";
 
-/// A record, checked.
+/// A validated scan record.
 #[derive(Debug, Clone)]
 pub struct Submission {
-    /// Who made it.
+    /// The scanner that produced the record.
     pub scanner: DeviceId,
     /// The id of the scan.
     pub id: Digest,
-    /// Milliseconds since 1970.
+    /// The capture time, in milliseconds since 1970.
     pub captured_at_ms: u64,
-    /// Each number once. One that has no letter or digit is a placeholder.
+    /// The distinct container numbers. A number with no letters or digits is replaced with a placeholder.
     pub containers: Vec<EquipmentId>,
-    /// Plates, then staff.
+    /// Licence plates, followed by staff names.
     pub names: Vec<(PartyRole, String)>,
-    /// In the order of the record.
+    /// The files, in the order submitted.
     pub files: Vec<SubmittedFile>,
-    /// How to read its images.
+    /// The settings needed to interpret the images.
     pub setup: Setup,
-    /// The vendor's results, and what could not be read.
+    /// The vendor's results, and any problems in reading the record.
     pub findings: Vec<Finding>,
 }
 
 /// A file of a record.
 #[derive(Debug, Clone)]
 pub struct SubmittedFile {
-    /// Its name.
+    /// The file name.
     pub name: String,
-    /// What it holds.
+    /// The kind of content.
     pub kind: FileKind,
-    /// Its length.
+    /// The size in bytes.
     pub size: u64,
-    /// Its bytes with their SHA-256; none if it stayed at the scanner.
+    /// The content and its SHA-256 digest, or `None` if the file was not uploaded from the scanner.
     pub content: Option<(Bytes, Digest)>,
 }
 
-/// Reads a record.
+/// Decodes and validates a scan record.
 ///
 /// # Errors
-/// When a field is missing or past its limit.
+/// Fails if a field is missing or exceeds its limit.
 pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField> {
     let scanner = decode_scanner_name("scanner", &record.scanner)?;
     if record.record_id.is_empty() {
@@ -80,14 +80,14 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
 
     let mut containers = Vec::new();
     for text in texts("containers", record.containers, CONTAINERS_MAX)? {
-        // Readers mark a doubtful character, as in MSKU12?4565.
+        // OCR systems mark uncertain characters, as in MSKU12?4565.
         let legible: String = text
             .chars()
             .filter(char::is_ascii_alphanumeric)
             .take(EQUIPMENT_ID_MAX)
             .collect();
         let number = EquipmentId::new(&text).or_else(|_| EquipmentId::new(&legible)).ok();
-        // NOREAD may stand for two containers of one trailer.
+        // Merge only valid duplicates: a repeated NOREAD may denote two containers on one trailer.
         match number {
             Some(number) if !containers.contains(&number) => containers.push(number),
             Some(number) if number.findings().is_empty() => {}
@@ -173,7 +173,7 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
         Ok(pb::scan_setup::Order::Unspecified) => Order::Unknown,
         Ok(pb::scan_setup::Order::LeftToRight) => Order::LeftToRight,
         Ok(pb::scan_setup::Order::RightToLeft) => Order::RightToLeft,
-        Err(_) => return Err(InvalidField::new("order", format!("{} is no known order", setup.order))),
+        Err(_) => return Err(InvalidField::new("order", format!("{} is not a known order", setup.order))),
     };
     if setup
         .low_endpoint_kev
@@ -181,7 +181,7 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
     {
         return Err(InvalidField::new(
             "low_endpoint_kev",
-            "give endpoint_kev too, and a higher one",
+            "must be above 0 and below endpoint_kev, which must also be set",
         ));
     }
     Ok(Setup {
@@ -198,7 +198,7 @@ pub(super) fn revision_of(public: &[u8], names: Digest) -> Digest {
 }
 
 impl Submission {
-    /// The canonical encoding of all but the names, and the digest of those.
+    /// Returns the canonical encoding of the public fields, and a digest of the plates, staff names and file names.
     fn encoded(&self) -> (Vec<u8>, Digest) {
         let (mut public, mut names) = (Vec::new(), to_bytes(&self.names));
         self.id.put(&mut public);
@@ -215,13 +215,15 @@ impl Submission {
         (public, Digest::of(&names))
     }
 
-    /// Changes with the record. It stays in the log, so it has only 16 bits about the names: too few to recover one.
+    /// Returns a digest that changes when the record does. It is stored permanently in the log, so it covers only 16
+    /// bits of the names' digest, which is too little to recover a name.
     pub fn revision(&self) -> Digest {
         let (public, names) = self.encoded();
         revision_of(&public, names)
     }
 
-    /// Its findings with those about its contents. The vendor's alarms come first, so that the limit never cuts one.
+    /// Combines the record's findings with `content_findings` and findings about missing files. The vendor's alarms
+    /// come first, so truncation never drops them.
     pub fn all_findings(&self, of_contents: &[Finding]) -> Vec<Finding> {
         let mut findings = [&self.findings[..], of_contents].concat();
         let absent = self.files.iter().filter(|file| file.content.is_none());
@@ -252,7 +254,7 @@ impl Submission {
         findings
     }
 
-    /// What a gateway signs.
+    /// Returns the bytes that a gateway signs.
     pub fn signed_bytes(&self) -> Vec<u8> {
         let (public, names) = self.encoded();
         [SIGNING_CONTEXT, &names.0, &public].concat()
