@@ -1,4 +1,5 @@
-//! The headline of a case in the reader's language. The node chooses status, reason and evidence; this module only words them.
+//! Renders a case's headline in the user's language. The node selects the status, reason and evidence; this module only
+//! formats them.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -12,15 +13,15 @@ use crate::words::{
     capital, chart_name, decimal, family_named, first_finds, in_sentence, number, source_named, stage, tenths,
 };
 
-/// A detail with one of these is for a specialist, and is folded.
+/// Finding details that contain one of these terms are meant for specialists and start collapsed.
 const TECHNICAL: [&str; 3] = ["sigma", " dB", "power "];
 
-/// Status and reason.
+/// Renders the status followed by the reason.
 pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
     html! { b.status { (status(case)) "." } " " (reason(case)) }
 }
 
-/// The current status, such as "Held for review".
+/// Returns the current status, such as "Held for review".
 pub(crate) fn status(case: &pb::Inspection) -> String {
     match case.headline.as_ref().map(pb::Headline::status).unwrap_or_default() {
         Status::Announced | Status::AwaitingScan if awaits_manifest(case) => say!("status-awaiting-manifest"),
@@ -45,24 +46,24 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
     }
 }
 
-/// Whether nothing happens to a container until its goods are declared.
+/// Returns whether the container is blocked until its goods are declared.
 pub(crate) fn awaits_manifest(case: &pb::Inspection) -> bool {
     let mut entries = case.release_gate.iter();
     matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|one| one.kind == "manifest")
 }
 
-/// Whether nothing happens to a container until its house bills have come, or are overdue.
+/// Returns whether the container is blocked until its house bills arrive or become overdue.
 pub(crate) fn awaits_house_bills(case: &pb::Inspection) -> bool {
     let is_open = |kind: &str| case.release_gate.iter().any(|one| one.kind == kind);
     case.stage() == pb::Stage::Profiled && is_open("house_bills") && !is_open("scan")
 }
 
-/// The reason of a case in the queue.
+/// Returns the headline reason for a queued case.
 pub(crate) fn because(case: &pb::WaitingCase) -> String {
     case.inspection.as_ref().map(reason).unwrap_or_default()
 }
 
-/// The reason without the status. In English this is `Headline.reason`, word for word.
+/// Returns the reason without the status. The English text is identical to `Headline.reason`.
 pub(crate) fn reason(case: &pb::Inspection) -> String {
     let Some(headline) = &case.headline else {
         return String::new();
@@ -110,7 +111,7 @@ pub(crate) fn reason(case: &pb::Inspection) -> String {
     parts.join(" ")
 }
 
-/// The strongest facts as a list, unless the headline has said them all.
+/// Renders the strongest facts as a list, unless the headline already covers all of them.
 pub(crate) fn key_facts(case: &pb::Inspection) -> Markup {
     let headline = case.headline.as_ref();
     let adds = |one: &&pb::Headline| one.key_facts.len() > usize::from(one.decisive.is_some() && one.finds.is_empty());
@@ -133,7 +134,7 @@ fn source(modality: i32, kind: &str) -> String {
     in_sentence(&source_named(modality.try_into().unwrap_or_default(), kind))
 }
 
-/// What was seen, and then what was not.
+/// Describes the cause, followed by any gaps in the evidence (opaque load, unmet requirements).
 fn evidence(headline: &pb::Headline, cause: &pb::Reason) -> String {
     let opaque = headline
         .opaque_percent
@@ -146,7 +147,7 @@ fn evidence(headline: &pb::Headline, cause: &pb::Reason) -> String {
     parts.join(" ")
 }
 
-/// How a requirement is unmet, and its source.
+/// If `reason` is an unmet requirement, returns the kind of failure and the name of the evidence source.
 fn requirement(reason: &pb::Reason) -> Option<(&'static str, String)> {
     let (kind, modality) = match reason.reason.as_ref()? {
         Reason::Missing(modality) => ("missing", *modality),
@@ -158,7 +159,7 @@ fn requirement(reason: &pb::Reason) -> Option<(&'static str, String)> {
     Some((kind, source(modality, &reason.sensor_kind)))
 }
 
-/// One sentence for each way in which requirements are unmet.
+/// Returns one sentence for each kind of unmet requirement.
 fn unmet(reasons: &[pb::Reason]) -> impl Iterator<Item = String> {
     ["missing", "inconclusive", "incomplete", "stale"]
         .into_iter()
@@ -176,7 +177,7 @@ fn finds(finds: &[pb::headline::Find]) -> String {
     say!("headline-found", finds = first_finds(finds))
 }
 
-/// The reader's word for a substance that a detector names in English.
+/// Translates the English substance name reported by a detector.
 fn substance(name: &str) -> String {
     of_code("substance", &name.replace(' ', "-"), "").unwrap_or_else(|| name.to_owned())
 }
@@ -220,7 +221,7 @@ fn family_in_sentence(family: pb::ThreatFamily, custom: &str) -> String {
     }
 }
 
-/// One reason as a sentence, with the evidence behind it if that is known.
+/// Formats a reason as a sentence, including the decisive evidence if known.
 pub(crate) fn why(reason: &pb::Reason, decisive: Option<&pb::DecisiveEvidence>) -> String {
     match (&reason.reason, decisive.map(fact)) {
         (Some(Reason::ScoreReached(score)), seen) => {
@@ -290,12 +291,12 @@ pub(crate) fn appearance(place: &pb::ImagePlace) -> String {
     }
 }
 
-/// Millimetres as metres with one decimal, rounded half up as the node does.
+/// Formats millimetres as metres with one decimal. Rounds half up to match the node.
 pub(crate) fn metres(millimetres: u32) -> String {
     tenths(f64::from(millimetres.saturating_add(50) / 100) / 10.0)
 }
 
-/// What an officer has to do next, if anything.
+/// Returns the officer's next action, if any.
 pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
     let headline = case.headline.as_ref().filter(|_| !is_only_frozen(case))?;
     Some(match (headline.status(), headline.control()) {
@@ -313,7 +314,7 @@ pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
     })
 }
 
-/// A finding's meaning and its detail, which detectors and document readers write in English.
+/// Renders a finding's meaning and detail. Detectors and document parsers write the detail in English.
 pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     let meaning = of_code("finding", &finding.code, "");
     let english = (language() != Language::English).then_some("en");

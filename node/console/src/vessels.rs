@@ -1,4 +1,4 @@
-//! The vessel calls that have open inspections, and one call with its containers.
+//! Vessel call pages: the list of calls with open inspections, and the containers of a single call.
 
 use axum::Router;
 use axum::http::StatusCode;
@@ -17,9 +17,7 @@ use crate::verdict;
 use crate::words::{call_name, direction, number, time};
 
 const LIST: &str = "VisitService/ListVesselCalls";
-/// Containers on a page.
 const PAGE: u32 = 200;
-/// Bills in a container's row.
 const BILLS_SHOWN: usize = 2;
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -33,7 +31,7 @@ async fn page(api: ApiClient, frame: Frame) -> Response {
     list(&api, &frame, frame.parameter("vessel"), None).await
 }
 
-/// `problem` says why the reader gets the list in place of one call.
+/// Renders the list of calls. `problem` explains why the list is shown instead of a requested call.
 async fn list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
     let terminal = frame.parameter("terminal");
     let request = pb::ListVesselCallsRequest {

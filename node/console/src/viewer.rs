@@ -1,4 +1,5 @@
-//! The X-ray images of a case, with the engine's marks and people's. The modules in `assets/viewer` add the tools.
+//! Renders a case's X-ray images with automatic and manual marks. The scripts in `assets/viewer` add the interactive
+//! tools.
 
 pub(crate) mod drawn;
 pub(crate) mod film;
@@ -23,31 +24,33 @@ use crate::score_breakdown::{adds, contributed};
 use crate::verdict::{appearance, metres};
 use crate::words::{container, source};
 
-/// One image of a case.
+/// One X-ray image of a case, with its marks.
 pub(crate) struct Scan<'a> {
     pub(crate) evidence: &'a pb::Evidence,
-    /// The decisive one first.
+    /// Automatic marks, with the decisive mark first.
     pub(crate) marks: Vec<Mark>,
-    /// The marks of its readers.
+    /// Marks drawn during image reviews.
     pub(crate) read: Vec<Drawn<'a>>,
-    /// A note's mark names only a view. It is on this image if it was drawn in this period.
+    /// A mark in a note identifies only a view, not an image. It belongs to this image if it was drawn in this time
+    /// range.
     noted: std::ops::Range<u64>,
 }
 
 /// A region that the engine or an external algorithm marked.
 pub(crate) struct Mark {
-    /// Its number in the case, from 1.
+    /// 1-based, counted across the whole case.
     number: usize,
     place: pb::ImagePlace,
-    /// The sensor kind of the algorithm that marked it.
+    /// Sensor kind of the external algorithm that produced the mark.
     algorithm: Option<String>,
-    /// The headline rests on it.
+    /// The headline is based on this mark.
     decisive: bool,
-    /// Its source added nothing to the reasons for stopping the container.
+    /// The mark's evidence did not contribute to stopping the container.
     weak: bool,
 }
 
-/// The evidence that the headline rests on: that of the last pass and of the pass before a rescan, or that of scans.
+/// Returns the measurements behind the headline: those of the last pass and the pass before a rescan or, if the case
+/// has scans, those of the explained verdict.
 pub(crate) fn measured(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
     let last = case.evidence.iter().map(|one| one.pass).max().unwrap_or(0);
     let first = case.second_look.as_ref().map(|look| look.after_pass);
@@ -63,7 +66,7 @@ pub(crate) fn measured(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evide
         .filter(|one| one.pass > 0)
 }
 
-/// The current measurements of a scan.
+/// Returns the current measurements of a scan.
 pub(crate) fn of_scan<'a>(case: &'a pb::Inspection, scan: &'a pb::Scan) -> impl Iterator<Item = &'a pb::Evidence> {
     let positions = scan.verdict.iter().flat_map(|verdict| &verdict.evidence);
     positions
@@ -71,7 +74,7 @@ pub(crate) fn of_scan<'a>(case: &'a pb::Inspection, scan: &'a pb::Scan) -> impl 
         .filter(|one| one.pass > 0)
 }
 
-/// The images of the conclusion and of all scans, but for those of these passes. They have no marks.
+/// Returns the images of the conclusion and of all scans, without marks, excluding `shown_passes`.
 pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown: &[u32]) -> Vec<Scan<'a>> {
     let concluded = case.conclusion.iter().flat_map(|one| &one.evidence);
     let concluded = concluded.filter_map(|at| case.evidence.get(*at as usize));
@@ -96,7 +99,7 @@ pub(crate) fn device(evidence: &pb::Evidence) -> &str {
     evidence.readings.as_ref().map_or("", |range| &range.device)
 }
 
-/// The images that the headline rests on, and those that an analyst did not clear.
+/// Returns the images behind the headline, plus any that an analyst did not clear.
 pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
     let mut shown = Vec::from_iter(measured(case));
     let objects = |review: &&pb::ImageReview| {
@@ -118,7 +121,8 @@ pub(crate) fn scans(case: &pb::Inspection) -> Vec<Scan<'_>> {
     scans_of(case, shown)
 }
 
-/// The same, and the earlier images that officers have marked. Each mark goes to the first image of its view that existed then.
+/// Like `scans`, but also returns earlier images that officers marked. Each mark is assigned to the first listed image
+/// of its view that existed when it was drawn.
 pub(crate) fn noted_scans<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) -> Vec<Scan<'a>> {
     let mut all = Vec::<Scan<'a>>::new();
     let earlier = case.evidence.iter().rev().filter(|one| is_image(one.modality()));
@@ -149,7 +153,7 @@ pub(crate) fn noted_scans<'a>(case: &'a pb::Inspection, notes: &[pb::CaseNote]) 
     all
 }
 
-/// The images among `evidence`. The one with the decisive evidence comes first, and that evidence is mark 1.
+/// Returns the images in `evidence`. The image with the decisive finding comes first, and that finding is mark 1.
 pub(crate) fn scans_of<'a>(case: &'a pb::Inspection, evidence: Vec<&'a pb::Evidence>) -> Vec<Scan<'a>> {
     let decisive = case.headline.as_ref().and_then(|one| one.decisive.as_ref());
     let images = evidence.into_iter().filter(|one| is_image(one.modality()));
@@ -197,7 +201,7 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
         }
     }
     all.sort_by_key(|mark| (!mark.decisive, mark.weak));
-    // Findings of 0.2.0 name one object once for each family.
+    // Version 0.2.0 reported the same object once per threat family, so deduplicate by position.
     let spot = |mark: &Mark| {
         (
             mark.place.from_front_mm,
@@ -214,20 +218,20 @@ fn marks_of(case: &pb::Inspection, image: &pb::Evidence, decisive: Option<&pb::F
     marks
 }
 
-/// The marked places that contributed, the decisive one first.
+/// Returns the positions of the marks that contributed to the result, with the decisive mark first.
 pub(crate) fn places(case: &pb::Inspection) -> Vec<pb::ImagePlace> {
     let marks = scans(case).into_iter().flat_map(|scan| scan.marks);
     marks.filter(|one| !one.weak).map(|one| one.place).collect()
 }
 
-/// Whether the engine, an analyst or an officer points at a place.
+/// Returns whether the engine, an analyst or an officer marked any region.
 pub(crate) fn is_marked(case: &pb::Inspection, notes: &[pb::CaseNote]) -> bool {
     !places(case).is_empty()
         || own_marks(notes).next().is_some()
         || scans(case).iter().any(|scan| !scan.read.is_empty())
 }
 
-/// The reviews of a case with their texts.
+/// Fetches a case's image reviews, including their comments.
 pub(crate) async fn reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::ImageReview>, Status> {
     let request = pb::GetImageReviewsRequest {
         inspection,
@@ -241,7 +245,7 @@ pub(crate) async fn reviews(api: &ApiClient, inspection: u64) -> Result<Vec<pb::
         .reviews)
 }
 
-/// Where a place is in the container.
+/// Describes a position within the container.
 pub(crate) fn position(place: &pb::ImagePlace) -> String {
     let (front, across) = (metres(place.from_front_mm), metres(place.below_roof_mm));
     match place.from_above {
@@ -250,7 +254,7 @@ pub(crate) fn position(place: &pb::ImagePlace) -> String {
     }
 }
 
-/// Why readings are not shown.
+/// Renders a notice that explains why readings cannot be shown.
 pub(crate) fn missing(status: &Status) -> Markup {
     let why = match status.code() {
         Code::PermissionDenied => say!("no-right-to-readings"),
@@ -260,15 +264,15 @@ pub(crate) fn missing(status: &Status) -> Markup {
     html! { p.s.m { (why) } }
 }
 
-/// What comes with an image.
+/// The tools shown with an image.
 pub(crate) enum Tools {
     None,
     Viewing,
-    /// Also this form, which saves a new mark.
+    /// The viewing tools, plus a form that saves a new mark.
     Marking(Markup),
 }
 
-/// All images with their marks, for somebody who adds none.
+/// Renders all images and their marks, without the marking tool.
 pub(crate) async fn still(api: &ApiClient, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
     let scans = noted_scans(case, notes);
     html! {
@@ -276,7 +280,7 @@ pub(crate) async fn still(api: &ApiClient, case: &pb::Inspection, notes: &[pb::C
     }
 }
 
-/// The heading of an image: its name, its number of marks, and what it adds to the score.
+/// Renders an image's heading: name, number of marks and contribution to the score.
 pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
     html! {
         h2 { (source(scan.evidence.modality())) }
@@ -285,7 +289,7 @@ pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
     }
 }
 
-/// An image with its marks, or why it cannot be shown.
+/// Renders an image with its marks, or the reason it is unavailable.
 pub(crate) async fn figure(
     api: &ApiClient,
     case: &pb::Inspection,
@@ -300,7 +304,7 @@ pub(crate) async fn figure(
     };
     let mut marked = drawn::in_reviews(case, reviews.as_ref().unwrap_or(&case.image_reviews), scan.evidence);
     marked.extend(drawn::in_notes(notes, scan));
-    // An analyst's marks belong to one revision of a scanner's record, which only the digest names.
+    // An analyst's marks belong to one revision of a scanner record, and only the digest identifies that revision.
     let (picture, address) = if scan.read.is_empty() {
         let (device, pass) = (device(scan.evidence), scan.evidence.pass);
         let contents = readings::of(api, case.number, device, pass).await;
@@ -341,7 +345,7 @@ pub(crate) async fn figure(
     html! { (viewer.figure(&below)) (crate::assets::script("/xray.js")) }
 }
 
-/// The first declared goods, for a caption.
+/// Summarises the first three declared goods items for a caption.
 pub(crate) fn goods_line(case: &pb::Inspection) -> String {
     let goods = case.manifest.as_ref().map_or(&[][..], |manifest| &manifest.goods);
     let mut parts = Vec::from_iter(goods.iter().take(3).map(|item| item.description.clone()));
@@ -355,7 +359,7 @@ pub(crate) fn goods_line(case: &pb::Inspection) -> String {
     parts.join("; ")
 }
 
-/// The image at `address`, with all marks.
+/// Builds the viewer image served at `address`, with all marks overlaid.
 pub(crate) fn marked_film(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: String) -> Film {
     let film = Film::new(picture, detail(scan.evidence, "CONTAINER_LOCATED"), address);
     let marks = html! {
@@ -375,17 +379,17 @@ pub(crate) fn marked_film(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseN
     }
 }
 
-/// The same without tools.
+/// Renders the image at `address` with all marks but no tools.
 pub(crate) fn marked_image(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseNote], address: &str) -> Markup {
     marked_film(picture, scan, notes, address.to_owned()).still(false)
 }
 
-/// Keeps a mark's line off a small object, in pixels of the PNG.
+/// Returns the padding around a mark, in PNG pixels, so that its outline does not hide a small object.
 fn margin(picture: &Picture) -> f64 {
     picture.drawn_size().1 as f64 / 40.0
 }
 
-/// The rectangle around a place in the PNG, with that margin.
+/// Returns the rectangle around `place` in PNG pixels, including the margin.
 fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
     let [x, y, width, height] = match place.pixels {
         Some(pixels) => [pixels.column, pixels.row, pixels.width, pixels.height].map(f64::from),
@@ -405,7 +409,7 @@ fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
     ]
 }
 
-/// The marks of an image as items of a narrow list.
+/// Renders an image's marks as items of a compact list.
 pub(crate) fn mark_items(scan: &Scan<'_>) -> Markup {
     html! {
         @for Mark { number, place, algorithm, .. } in &scan.marks {
@@ -419,7 +423,7 @@ pub(crate) fn mark_items(scan: &Scan<'_>) -> Markup {
     }
 }
 
-/// The marks of an image as a table.
+/// Renders an image's marks as a table.
 pub(crate) fn table(scan: &Scan<'_>) -> Markup {
     html! {
         @if !scan.marks.is_empty() {

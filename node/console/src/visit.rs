@@ -1,4 +1,4 @@
-//! A case's visit: how it comes and goes, and the forms that permit a move and close the visit.
+//! The visit section of a case page: arrival and departure details, and the forms to permit a move or close the visit.
 
 use axum::Router;
 use axum::extract::{Form, Path};
@@ -18,10 +18,10 @@ use crate::selection::role;
 use crate::words::{agency, call_name, dated, direction, person, span};
 
 const HOUR_MS: u64 = 3_600_000;
-/// The API's longest transit time.
+/// Matches the API's limit.
 const HOURS_MAX: u64 = 72;
 
-/// What an officer can do with a visit.
+/// An officer's action on a visit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Act {
     Permit,
@@ -32,7 +32,7 @@ enum Act {
 impl Act {
     const ALL: [Self; 3] = [Self::Permit, Self::CancelPermit, Self::Close];
 
-    /// The last part of its address, and its value of `done`.
+    /// Returns the last segment of the action's URL, which is also the value of the `done` query parameter.
     fn keyword(self) -> &'static str {
         match self {
             Self::Permit => "permit",
@@ -57,7 +57,8 @@ impl Act {
         }
     }
 
-    /// The ledger has the last word; this only leaves out what it would refuse.
+    /// Returns whether to offer the action. This only hides actions that the ledger would refuse; the ledger enforces
+    /// the rules.
     fn applies(self, case: &pb::Inspection) -> bool {
         let permit = case.visit.as_ref().and_then(|visit| visit.permit.as_ref());
         let in_transit = permit.is_some_and(|permit| permit.left_at_ms.is_some());
@@ -171,7 +172,7 @@ fn form(frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Markup {
     }
 }
 
-/// What the request before this page did.
+/// Returns the confirmation message for the action that redirected to this page.
 pub(crate) fn confirmation(frame: &Frame) -> Option<String> {
     let done = frame.parameter("done");
     Some(match Act::ALL.into_iter().find(|act| act.keyword() == done) {
@@ -193,7 +194,7 @@ fn has_ended(case: &pb::Inspection) -> bool {
     )
 }
 
-/// The section of the case page.
+/// Renders the visit section of the case page.
 pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
     let may = frame.status.cluster_version >= 4 && frame.decides_at(&case.terminal);
     let acts = Vec::from_iter(
@@ -214,7 +215,7 @@ pub(crate) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
     }
 }
 
-/// The same for a file, without links and forms.
+/// Renders the visit section for a case file, without links or forms.
 pub(crate) fn record(case: &pb::Inspection) -> Markup {
     html! { @if case.visit.is_some() { section.rule #visit { header { h2 { (say!("visit-title")) } } (facts(case, false)) } } }
 }
@@ -282,7 +283,8 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
     }
 }
 
-/// A call has a page while it has open inspections, so a visit that has ended leads to the search.
+/// Returns the URL for a vessel call. A call only has a page while it has open inspections, so ended visits link to the
+/// search.
 fn call_address(case: &pb::Inspection, call: &pb::VesselCall) -> String {
     if has_ended(case) {
         return call_search(call);
@@ -309,7 +311,7 @@ fn permit(permit: &pb::Permit) -> Markup {
     }
 }
 
-/// The names are among the parties, for those who may read them.
+/// Renders a collector's check results. Names are omitted here; authorised users see them in the list of parties.
 fn collector(collector: &pb::Collector) -> Markup {
     let roles = Vec::from_iter(collector.parties.iter().map(|party| role(party.role()))).join(", ");
     html! {

@@ -1,4 +1,4 @@
-//! How containers, times, chances and the port's own words are written, on every page the same.
+//! Shared formatting for container numbers, times, probabilities and domain terms.
 
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -13,7 +13,7 @@ const MINUTE: u64 = 60_000;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
 
-/// A container's number as it is painted on the box: owner, serial number, check digit in a frame.
+/// Renders a container number as marked on the container: owner code, serial number and boxed check digit.
 pub(crate) fn container(id: &str) -> Markup {
     let painted = id.is_ascii() && id.len() == 11;
     let painted =
@@ -27,7 +27,7 @@ pub(crate) fn container(id: &str) -> Markup {
     }
 }
 
-/// What the engine proposes, with its shape.
+/// Renders the engine's recommendation as a badge.
 pub(crate) fn tier(tier: pb::Tier) -> Markup {
     let (class, word) = match tier {
         pb::Tier::Release => ("tier release", say!("tier-release")),
@@ -38,7 +38,7 @@ pub(crate) fn tier(tier: pb::Tier) -> Markup {
     html! { span class=(class) { (word) } }
 }
 
-/// When something is, by the clocks of the port.
+/// Converts Unix milliseconds to the port's time zone.
 fn local(at: u64) -> ZonedDateTime {
     in_zone(at, zone())
 }
@@ -50,7 +50,7 @@ fn in_zone(at: u64, zone: TimeZone) -> ZonedDateTime {
     ZonedDateTime::new(at.unwrap_or_default(), zone)
 }
 
-/// A time of the port's clock, with its day if that is another one than `today`.
+/// Renders a local time, adding the date if it falls on a different day than `today`.
 pub(crate) fn time(at: u64, today: u64) -> Markup {
     let text = match local(at).date() == local(today).date() {
         true => clock(at),
@@ -59,43 +59,43 @@ pub(crate) fn time(at: u64, today: u64) -> Markup {
     moment(at, &text)
 }
 
-/// A time for people, with the same one for machines, and in UTC for whoever asks.
+/// Wraps `text` in a `<time>` element with an ISO timestamp. Adds a UTC tooltip if the port uses another zone.
 pub(crate) fn moment(at: u64, text: &str) -> Markup {
     let elsewhere = zone() != TimeZone::UTC;
     html! { time datetime=(iso(at)) title=[elsewhere.then(|| utc(at))] { (text) } }
 }
 
-/// Date, time and zone, for records.
+/// Renders the full date, time and zone, for records.
 pub(crate) fn dated(at: u64) -> Markup {
     moment(at, &local(at).strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
 }
 
-/// Hours and minutes.
+/// Formats the local time as `HH:MM`.
 pub(crate) fn clock(at: u64) -> String {
     local(at).strftime("%H:%M").to_string()
 }
 
-/// With seconds.
+/// Formats the local time as `HH:MM:SS`.
 pub(crate) fn seconds(at: u64) -> String {
     local(at).strftime("%H:%M:%S").to_string()
 }
 
-/// What the port's clocks are called at this time, such as `CET`.
+/// Returns the port's time zone abbreviation at the given time, such as `CET`.
 pub(crate) fn zone_name(at: u64) -> String {
     local(at).strftime("%Z").to_string()
 }
 
-/// In UTC, for whoever compares with others.
+/// Formats the time of day in UTC, for comparison with other systems.
 pub(crate) fn utc(at: u64) -> String {
     in_zone(at, TimeZone::UTC).strftime("%H:%M:%S UTC").to_string()
 }
 
-/// For machines.
+/// Formats an ISO 8601 timestamp in UTC.
 pub(crate) fn iso(at: u64) -> String {
     in_zone(at, TimeZone::UTC).strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
 
-/// Weekday and day, such as `Mon 5 Jan`.
+/// Formats the local weekday and date, such as `Mon 5 Jan`.
 pub(crate) fn day(at: u64) -> String {
     let at = local(at);
     let (week, year) = (say!("days-of-the-week"), say!("months-of-the-year"));
@@ -109,7 +109,7 @@ pub(crate) fn day(at: u64) -> String {
     )
 }
 
-/// How long something takes: `45 s`, `33 min`, `28 h`.
+/// Formats a duration, such as `45 s`, `33 min` or `28 h`.
 pub(crate) fn span(ms: u64) -> String {
     match ms {
         0..120_000 => format!("{} s", ms / 1000),
@@ -119,7 +119,7 @@ pub(crate) fn span(ms: u64) -> String {
     }
 }
 
-/// A probability in millionths, as a percentage.
+/// Formats a probability given in parts per million as a percentage.
 pub(crate) fn chance(ppm: u32) -> String {
     match ppm {
         990_001.. => say!("chance-over-99"),
@@ -129,12 +129,12 @@ pub(crate) fn chance(ppm: u32) -> String {
     }
 }
 
-/// With one decimal.
+/// Formats a number with one decimal place.
 pub(crate) fn tenths(value: f64) -> String {
     decimal(&format!("{value:.1}"))
 }
 
-/// A number with the reader's decimal separator.
+/// Localises the decimal separator in `text`.
 pub(crate) fn decimal(text: &str) -> String {
     match language() {
         Language::English => text.to_owned(),
@@ -142,7 +142,7 @@ pub(crate) fn decimal(text: &str) -> String {
     }
 }
 
-/// Milli-decibans as decibels with a true minus sign.
+/// Formats milli-decibans as decibans, using the Unicode minus sign.
 pub(crate) fn decibels(milli: i32, signed: bool) -> String {
     let sign = match milli {
         ..0 => "−",
@@ -152,7 +152,7 @@ pub(crate) fn decibels(milli: i32, signed: bool) -> String {
     format!("{sign}{}", tenths((f64::from(milli) / 1000.0).abs()))
 }
 
-/// What a source is called.
+/// Returns the display name of an evidence source.
 pub(crate) fn source(modality: pb::Modality) -> String {
     match modality {
         pb::Modality::Manifest => say!("source-manifest"),
@@ -169,7 +169,7 @@ pub(crate) fn source(modality: pb::Modality) -> String {
     }
 }
 
-/// The same, or the name of a sensor kind that the port defines.
+/// Returns the custom `sensor_kind` if set, otherwise the modality's display name.
 pub(crate) fn source_named(modality: pb::Modality, sensor_kind: &str) -> String {
     match sensor_kind {
         "" => source(modality),
@@ -177,7 +177,7 @@ pub(crate) fn source_named(modality: pb::Modality, sensor_kind: &str) -> String 
     }
 }
 
-/// The name of a built-in family, or of one that the port defines.
+/// Returns the `custom` threat family name if set, otherwise the built-in family's display name.
 pub(crate) fn family_named(built_in: pb::ThreatFamily, custom: &str) -> String {
     match custom {
         "" => family(built_in),
@@ -185,7 +185,8 @@ pub(crate) fn family_named(built_in: pb::ThreatFamily, custom: &str) -> String {
     }
 }
 
-/// A heading as part of a sentence. English drops the capital, except in "X-ray" and "NQR"; German nouns keep it.
+/// Adapts a heading for use mid-sentence. English lowercases the first letter, except in "X-ray" and "NQR"; German is
+/// unchanged.
 pub(crate) fn in_sentence(name: &str) -> String {
     match name.as_bytes() {
         [b'A'..=b'Z', b'a'..=b'z', ..] if language() == Language::English => name[..1].to_lowercase() + &name[1..],
@@ -193,7 +194,7 @@ pub(crate) fn in_sentence(name: &str) -> String {
     }
 }
 
-/// The same where room is short.
+/// Returns the abbreviated name of an evidence source.
 pub(crate) fn short_source(modality: pb::Modality) -> String {
     match modality {
         pb::Modality::Radiography => say!("short-radiography"),
@@ -209,7 +210,7 @@ pub(crate) fn short_source(modality: pb::Modality) -> String {
     }
 }
 
-/// The built-in families by their keywords.
+/// The built-in threat families and their keywords.
 pub(crate) const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
     ("nuclear", pb::ThreatFamily::Nuclear),
     ("explosives", pb::ThreatFamily::Explosives),
@@ -219,7 +220,7 @@ pub(crate) const FAMILIES: [(&str, pb::ThreatFamily); 6] = [
     ("undeclared", pb::ThreatFamily::Undeclared),
 ];
 
-/// What is looked for.
+/// Returns the display name of a threat family.
 pub(crate) fn family(family: pb::ThreatFamily) -> String {
     match family {
         pb::ThreatFamily::Nuclear => say!("family-nuclear"),
@@ -232,7 +233,7 @@ pub(crate) fn family(family: pb::ThreatFamily) -> String {
     }
 }
 
-/// Where a container stands: "is awaiting a scan".
+/// Describes a container's stage, as in "is awaiting a scan".
 pub(crate) fn stage(stage: pb::Stage) -> String {
     match stage {
         pb::Stage::Announced => say!("stage-announced"),
@@ -252,7 +253,7 @@ pub(crate) fn stage(stage: pb::Stage) -> String {
     }
 }
 
-/// The vessel's name, or else its id, and the voyage.
+/// Returns the vessel's name (or its ID if unnamed), followed by the voyage.
 pub(crate) fn call_name(call: &pb::VesselCall) -> String {
     let vessel = if call.vessel_name.is_empty() {
         &call.vessel_id
@@ -272,7 +273,7 @@ pub(crate) fn direction(direction: pb::Direction) -> String {
     }
 }
 
-/// A hold that names no agency is customs'.
+/// Returns the display name of an agency. An unspecified agency means customs.
 pub(crate) fn agency(agency: pb::Agency) -> String {
     match agency {
         pb::Agency::Customs | pb::Agency::Unspecified => say!("agency-customs"),
@@ -281,7 +282,7 @@ pub(crate) fn agency(agency: pb::Agency) -> String {
     }
 }
 
-/// What an officer decides: "hold for examination".
+/// Returns the label of an officer's ruling, such as "hold for examination".
 pub(crate) fn ruling(ruling: pb::Ruling) -> String {
     match ruling {
         pb::Ruling::Release => say!("ruling-release"),
@@ -291,7 +292,7 @@ pub(crate) fn ruling(ruling: pb::Ruling) -> String {
     }
 }
 
-/// What is watched for drift: a device by its name, the rest in words.
+/// Returns the display name of a drift chart: the device name for a device chart, otherwise a translated label.
 pub(crate) fn chart_name(name: &str) -> String {
     match name.split_once(':') {
         Some(("device", device)) => device.to_owned(),
@@ -300,7 +301,7 @@ pub(crate) fn chart_name(name: &str) -> String {
     }
 }
 
-/// What an entry of the log says, in a few words.
+/// Returns a short description of a decision log event.
 pub(crate) fn event(event: &pb::Event) -> String {
     let lane = event.lane.map(|lane| lane.to_string()).unwrap_or_default();
     let kind = match &event.details {
@@ -310,24 +311,24 @@ pub(crate) fn event(event: &pb::Event) -> String {
     of_code("event", kind, &lane).unwrap_or_else(|| capital(&event.kind.replace('_', " ")))
 }
 
-/// With a capital letter.
+/// Capitalises the first letter.
 pub(crate) fn capital(text: &str) -> String {
     let mut letters = text.chars();
     let first = letters.next().map(|first| first.to_uppercase().collect::<String>());
     format!("{}{}", first.unwrap_or_default(), letters.as_str())
 }
 
-/// Bytes such as digests.
+/// Encodes bytes as lowercase hex.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// A name without its kind: `ana` for `person/ana`.
+/// Strips the `person/` prefix, so `person/ana` becomes `ana`.
 pub(crate) fn person(name: &str) -> &str {
     name.strip_prefix("person/").unwrap_or(name)
 }
 
-/// The first finds in a line, each from its goods, its quantity in thousandths and its unit.
+/// Summarises the first few finds on one line. Each find is a tuple of goods, quantity in thousandths, and unit.
 pub(crate) fn first_finds<'a>(finds: impl ExactSizeIterator<Item = (&'a str, Option<u64>, &'a str)>) -> String {
     const SHOWN: usize = 3;
     let more = finds.len().saturating_sub(SHOWN);
@@ -366,7 +367,7 @@ mod tests {
         let there = in_german(|| (day(MORNING), seconds(MORNING), zone_name(MORNING), iso(MORNING)));
         let expected = ["Mo 5. Jan", "08:14:18", "CET", "2026-01-05T07:14:18Z"].map(str::to_owned);
         assert_eq!([there.0, there.1, there.2, there.3], expected);
-        // Late in the evening it is tomorrow already where the port is.
+        // 23:00 UTC is already the next day in the port's time zone.
         let (late, next) = (MORNING - MORNING % DAY + 23 * HOUR, MORNING + DAY);
         assert!(in_german(|| time(late, next)).into_string().contains(">00:00<"));
         assert_eq!(iso(u64::MAX), "1970-01-01T00:00:00Z");

@@ -1,7 +1,8 @@
-//! Fencing: which cluster a gateway works with, when its endpoints may belong to several.
+//! Cluster fencing: binds a gateway to one cluster when its endpoints may belong to several, for example after a
+//! restore.
 //!
-//! Each endpoint is probed for its cluster, and only those of the current one are called. Calls also carry the cluster id,
-//! because an address can pass to another cluster between two probes.
+//! Each endpoint is probed for its cluster ID, and only endpoints of the bound cluster are called. Requests also carry
+//! the cluster ID, because an address can be reassigned to another cluster between probes.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -26,12 +27,13 @@ use crate::state::{lock, read_if_present, replace};
 
 const FILE: &str = "cluster.json";
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// At the start, the other endpoints have this long once one has responded.
+/// At startup, how long to wait for the remaining endpoints after the first response. Also the age at which a probe is
+/// overdue.
 const GRACE: Duration = Duration::from_secs(3);
-/// The warning about a refused endpoint is repeated this often.
+/// Interval between repeated warnings about a refused endpoint.
 const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
-/// A cluster, and those whose log it continues.
+/// A cluster and the predecessors that it was restored from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Lineage {
     id: String,
@@ -40,12 +42,12 @@ struct Lineage {
     frozen: bool,
 }
 
-/// The durable state.
+/// The persisted record of which cluster the gateway is bound to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Choice {
-    /// Its id is empty before the first contact.
+    /// The bound cluster. Its ID is empty before the first contact.
     current: Lineage,
-    /// The clusters that the gateway has left.
+    /// IDs of clusters that the gateway has abandoned and now refuses.
     left: BTreeSet<String>,
 }
 
@@ -54,7 +56,8 @@ impl Choice {
         self.left.contains(id) || self.current.former.contains(id)
     }
 
-    /// Of two restores of one cluster, the later one succeeds the other, unless officers have put that one into service.
+    /// Returns whether `other` replaces the current cluster. If both were restored from the same cluster, the later
+    /// restore wins, unless officers have already confirmed the current cluster.
     fn is_successor(&self, other: &Lineage) -> bool {
         let current = &self.current;
         let is_later_sibling =
@@ -70,9 +73,9 @@ impl Choice {
         self.left.remove(&other.id);
     }
 
-    /// Moves on to the last successor among `seen`.
+    /// Switches to the latest successor among `seen`.
     fn advance(&mut self, seen: &[Lineage]) {
-        // A node that is still catching up knows less.
+        // A node that is still catching up reports an outdated lineage, so use the most advanced report.
         let progress = |one: &Lineage| (one.former.len(), !one.frozen);
         for one in seen {
             if one.id == self.current.id && progress(one) > progress(&self.current) {
@@ -89,7 +92,7 @@ impl Choice {
     }
 }
 
-/// The nodes of the current cluster.
+/// A client for the nodes of the current cluster.
 pub(crate) struct Site {
     pub(crate) id: String,
     pub(crate) cluster: Cluster,
@@ -97,32 +100,32 @@ pub(crate) struct Site {
 
 impl Site {
     pub(crate) fn new(id: &str, addresses: &[String], timeout: Duration) -> Result<Self, Failure> {
-        let invalid = |_| Failure::new(Exit::Error, format!("{id:?} is no cluster id"));
+        let invalid = |_| Failure::new(Exit::Error, format!("{id:?} is not a valid cluster ID"));
         Ok(Self {
             id: id.to_owned(),
             cluster: Cluster::new(addresses, timeout)?.only(id.parse::<ClusterId>().map_err(invalid)?),
         })
     }
 
-    /// The size of the log with every write so far.
+    /// Returns the log size, including all writes committed so far.
     pub(crate) async fn log_size(&self) -> Result<u64, Failure> {
         let consistency = v1::Consistency::Lease.into();
         Ok(self.cluster.ask(&v1::GetHeadRequest { consistency }).await?.size)
     }
 
-    /// The cluster's lineage and freeze, by a linearizable read.
+    /// Fetches the cluster's lineage and frozen state with a linearizable read.
     pub(crate) async fn recovery(&self) -> Result<v1::GetRecoveryResponse, Failure> {
         recovery(&self.cluster, v1::Consistency::Lease).await
     }
 }
 
-/// How many entries of a former cluster's log a cluster has.
+/// Returns the number of log entries that `cluster` restored from the cluster `former`.
 pub(crate) fn kept_entries(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
     let mut sizes = cluster.former_cluster_ids.iter().zip(&cluster.former_log_sizes);
     sizes.find(|(id, _)| *id == former).map_or(0, |(_, size)| *size)
 }
 
-/// Nodes before 0.5.0 report only their cluster id.
+/// Fetches the recovery state. For nodes older than 0.5.0, only the cluster ID is filled in.
 async fn recovery(cluster: &Cluster, consistency: v1::Consistency) -> Result<v1::GetRecoveryResponse, Failure> {
     let consistency = consistency.into();
     let request = v1::GetRecoveryRequest {
@@ -145,19 +148,19 @@ struct Endpoint {
 
 #[derive(Default)]
 struct Probed {
-    /// From the last probe that succeeded.
+    /// The result of the last successful probe.
     lineage: Option<Lineage>,
-    /// Of the last probe.
+    /// Set if the last probe failed.
     failure: Option<Failure>,
     /// Whether the last probe succeeded, and did so after the last change of cluster.
     responded: bool,
-    /// The start of the probe that is under way.
+    /// Start time of the probe in flight.
     probing_since: Option<Instant>,
     warned_at: Option<Instant>,
 }
 
 impl Probed {
-    /// The probe of a dead node fails only after the whole timeout, so an overdue one counts as a failure.
+    /// Treats an overdue probe as failed, because probing a dead node takes the full timeout.
     fn is_alive(&self, now: Instant) -> bool {
         self.responded && self.probing_since.is_none_or(|since| now - since < GRACE)
     }
@@ -187,20 +190,20 @@ impl Endpoint {
     }
 }
 
-/// A gateway's endpoints, and its choice among their clusters.
+/// A gateway's endpoints and the cluster that it is bound to.
 pub(crate) struct Fence {
-    /// The command that overrides the choice, up to the cluster id.
+    /// The CLI command that overrides the binding, without the trailing cluster ID. Shown in error messages.
     follow_command: &'static str,
     endpoints: Vec<Endpoint>,
     timeout: Duration,
-    /// Where changes of the choice are saved.
+    /// The file that persists the binding. `None` disables saving.
     path: Option<PathBuf>,
     choice: RefCell<Choice>,
     site: RefCell<Option<Rc<Site>>>,
 }
 
 impl Fence {
-    /// Loads the choice from a state directory, and probes all endpoints once.
+    /// Loads the binding from the state directory and probes all endpoints once.
     pub(crate) async fn open(
         all: &Cluster,
         state_dir: Option<&Path>,
@@ -227,12 +230,12 @@ impl Fence {
         Ok(fence)
     }
 
-    /// For a command that does not hold the lock of the state directory.
+    /// Disables saving, for commands that do not hold the state directory lock.
     pub(crate) fn read_only(self) -> Self {
         Self { path: None, ..self }
     }
 
-    /// Runs `work`, and keeps probing meanwhile.
+    /// Runs `work` while probing the endpoints in the background.
     pub(crate) async fn probing<T>(&self, work: impl Future<Output = T>) -> T {
         let probes = join_all(self.endpoints.iter().map(async |endpoint| {
             loop {
@@ -242,11 +245,11 @@ impl Fence {
         }));
         tokio::select! {
             result = work => result,
-            _ = probes => unreachable!("there is an endpoint, and its probes never end"),
+            _ = probes => unreachable!("there is at least one endpoint, and probe loops never end"),
         }
     }
 
-    /// The cluster to call now. A change of cluster is saved before this returns.
+    /// Returns a client for the current cluster. Any switch of cluster is persisted first.
     pub(crate) fn site(&self) -> Result<Rc<Site>, Failure> {
         let mut choice = self.choice.borrow().clone();
         choice.advance(&Vec::from_iter(self.endpoints.iter().filter_map(Endpoint::lineage)));
@@ -270,7 +273,7 @@ impl Fence {
         }
     }
 
-    /// How many endpoints respond for another cluster.
+    /// Returns the number of live endpoints that belong to another cluster.
     pub(crate) fn refused(&self) -> usize {
         self.endpoints.iter().filter_map(|one| self.refusal(one)).count()
     }
@@ -285,7 +288,7 @@ impl Fence {
         let now = choice.current.id.clone();
         let before = self.choice.replace(choice).current.id;
         if !before.is_empty() && before != now {
-            // The former cluster's nodes are usually dead. Only a new response shows that one has to be stopped.
+            // The former cluster's nodes are usually dead. Only warn about those that respond again after the switch.
             for endpoint in &self.endpoints {
                 endpoint.last.borrow_mut().responded = false;
             }
@@ -302,7 +305,7 @@ impl Fence {
         let id = endpoint.lineage().filter(|seen| responds && seen.id != *current)?.id;
         let relation = match choice.is_former(&id) {
             true => format!("the former cluster {id}, which {current} has replaced"),
-            false => format!("cluster {id}, which is no successor of this gateway's cluster {current}"),
+            false => format!("cluster {id}, which is not a successor of this gateway's cluster {current}"),
         };
         let address = endpoint.node.first_address();
         let what = format!(
@@ -330,7 +333,7 @@ impl Fence {
         }
     }
 
-    /// Why no endpoint can be used. A node's own refusal says more than a failed connection.
+    /// Explains why no endpoint is usable. Prefers refusals, which are more informative than connection errors.
     fn why_none(&self) -> Failure {
         let failures = self
             .endpoints
@@ -353,7 +356,7 @@ fn load(path: &Path) -> Result<Choice, Failure> {
     })
 }
 
-/// Binds a stopped gateway to a cluster that it would refuse.
+/// Binds a stopped gateway to a cluster that it would otherwise refuse.
 pub(crate) async fn follow(
     all: &Cluster,
     output: &mut Output,
@@ -372,7 +375,7 @@ pub(crate) async fn follow(
     })?;
     let mut choice = fence.choice.borrow().clone();
     choice.switch_to(wanted);
-    // Otherwise the next start would move on to one of them.
+    // Refuse the other responding clusters, or the next start could switch to one of them.
     let others = seen.iter().filter(|one| one.id != id);
     choice.left.extend(others.map(|one| one.id.clone()));
     let result = json!({ "cluster_id": id, "refused_cluster_ids": choice.left });
@@ -388,7 +391,7 @@ pub(crate) async fn follow(
 mod tests {
     use super::*;
 
-    /// One letter for each cluster, oldest first.
+    /// Builds a lineage from single-letter cluster IDs, oldest first.
     fn lineage(ids: &str, restored_at_ms: u64) -> Lineage {
         let mut former = Vec::from_iter(ids.chars().map(String::from));
         Lineage {

@@ -1,5 +1,9 @@
-//! Gateways between a cluster and systems that exchange files. Each is a client of the public API. Internal to the
-//! `portcullis` binary: not a stable API.
+//! Gateways that connect file-based systems to a cluster through its public API.
+//!
+//! Start with `edi`, which exchanges documents, holds and releases with partners, or `scanner`, which submits the files
+//! written by installed scanners. Both use `fence` to stay bound to the right cluster after a restore.
+//!
+//! This crate is internal to the `portcullis` binary and has no stable API.
 
 pub mod edi;
 mod fence;

@@ -13,15 +13,16 @@ use tokio::time::{sleep, timeout};
 
 /// Set by the systemd units, which run only one gateway of each kind on a machine.
 const DEFAULT_VARIABLE: &str = "DEFAULT_METRICS_ADDRESS";
-/// Scrapes are answered one after the other, so one that stalls is cut off.
+/// Scrapes are served sequentially, so a stalled client must not block the rest.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Formats the labels of a series that has only one.
+/// Formats a label set with a single label.
 pub(crate) fn label(name: &str, value: &str) -> String {
     format!("{{{name}=\"{}\"}}", value.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
-/// Appends a metric with the labels and value of each series. It is a counter if its name ends in `_total`.
+/// Appends a metric with the labels and value of each series. Names ending in `_total` are counters; all others are
+/// gauges.
 pub(crate) fn write_metric(text: &mut String, name: &str, help: &str, series: impl IntoIterator<Item = (String, u64)>) {
     let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
     let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
@@ -30,7 +31,7 @@ pub(crate) fn write_metric(text: &mut String, name: &str, help: &str, series: im
     }
 }
 
-/// Listens on the address of the setting `metrics`, or else on the service's default address, if any.
+/// Listens on the configured `metrics` address, falling back to the default from the environment, if set.
 pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Failure> {
     let Some(address) = address else {
         return Ok(match std::env::var(DEFAULT_VARIABLE).unwrap_or_default().as_str() {
@@ -45,7 +46,7 @@ pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpList
     })
 }
 
-/// A port that the operator never chose must not keep scans and holds from being delivered.
+/// Only warns on failure, because an unavailable default port must not block the delivery of scans and holds.
 async fn listen_or_warn(address: &str) -> Option<TcpListener> {
     let listener = TcpListener::bind(address).await;
     if let Err(error) = &listener {

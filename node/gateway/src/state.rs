@@ -1,4 +1,4 @@
-//! What the gateways share: their state directory, and a loop that survives failures.
+//! Helpers shared by both gateways: state directory I/O and a polling loop that retries after failures.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Write as _};
@@ -12,15 +12,14 @@ use portcullis_command::files;
 use portcullis_command::output::remark;
 use tokio::time::sleep;
 
-/// After a failure.
 const RETRY: Duration = Duration::from_secs(3);
 
-/// Names the file in an error.
+/// Adds the path and the attempted action to an I/O error.
 pub(crate) fn at<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
     result.map_err(|error| files::failure(path, format!("cannot {action}: {error}")))
 }
 
-/// Creates a directory that only this user can enter.
+/// Creates a directory that only the current user can access.
 pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
     at(
         directory,
@@ -58,7 +57,7 @@ pub(crate) fn sync(directory: &Path) -> Result<(), Failure> {
     )
 }
 
-/// Replaces a private file atomically.
+/// Atomically replaces a file, with owner-only permissions.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     let temporary = path.with_extension("tmp");
     write_durably(&temporary, bytes, 0o600)?;
@@ -66,7 +65,7 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     path.parent().map_or(Ok(()), sync)
 }
 
-/// Two gateways on one state directory would send everything twice.
+/// Locks the state directory. Two gateways sharing it would send everything twice.
 pub(crate) fn lock(state_dir: &Path) -> Result<File, Failure> {
     create_private(state_dir)?;
     let path = state_dir.join(".lock");
@@ -77,7 +76,7 @@ pub(crate) fn lock(state_dir: &Path) -> Result<File, Failure> {
     }
 }
 
-/// Repeats a round for ever. A failure is reported when it first occurs, and retried.
+/// Runs `round` repeatedly until the output is closed. Failures are retried, and logged only when the message changes.
 pub(crate) async fn repeat(
     pause: Duration,
     mut round: impl AsyncFnMut() -> Result<(), Failure>,
@@ -91,7 +90,7 @@ pub(crate) async fn repeat(
                 }
                 sleep(pause).await;
             }
-            // Nobody reads the output any more.
+            // An empty message means that the output is closed.
             Err(failure) if failure.what.is_empty() => return Err(failure),
             Err(failure) => {
                 if last.as_ref() != Some(&failure.what) {

@@ -1,4 +1,5 @@
-//! TLS clients without a name of their own: people who log in, and holders of a certificate that only nodes can map to a name.
+//! TLS clients without a locally known identity: users who log in, and clients whose certificate only the nodes can map
+//! to a name.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -26,10 +27,11 @@ impl std::fmt::Debug for Visitor {
 }
 
 impl Visitor {
-    /// Presents no client certificate, and trusts nodes of the CAs in this file. Files from `portcullis pki issue` work too.
+    /// Creates a client that presents no certificate and trusts the CAs in `authorities`. Also accepts files from
+    /// `portcullis pki issue`.
     ///
     /// # Errors
-    /// When the file contains no certificate.
+    /// Fails if the file is unreadable or contains no certificate.
     pub fn believing(authorities: &Path) -> Result<Self, FileError> {
         let found = certificates(authorities)?;
         let client = match found.is_empty() {
@@ -42,18 +44,18 @@ impl Visitor {
         })
     }
 
-    /// Presents the client certificate in these files (mTLS), whatever name it has.
+    /// Creates an mTLS client that presents the certificate in `files`, without checking its name.
     ///
     /// # Errors
-    /// When the files cannot be used, or the certificate has expired.
+    /// Fails if the files are unusable or the certificate has expired.
     pub fn presenting(files: &Files) -> Result<Self, FileError> {
         Self::presenting_with_saved_lists(files, None)
     }
 
-    /// As [`Visitor::presenting`], and keeps the accepted revocation lists in `saved`.
+    /// Like [`AnonymousClient::with_certificate`], but also persists the accepted revocation lists in `saved`.
     ///
     /// # Errors
-    /// Also when a revocation list is older than the saved one.
+    /// Also fails if a revocation list is older than the saved version.
     pub fn presenting_with_saved_lists(files: &Files, saved: Option<&Path>) -> Result<Self, FileError> {
         let material = files.material(saved)?;
         if let Some(problem) = files.list_problem(&material.revoked) {
@@ -77,7 +79,7 @@ impl Visitor {
         let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
         Ok(Self {
             config: Arc::new(config.map_err(|error| error.to_string())?),
-            // If no CA names its trust domain, the domain is not checked.
+            // Skip the trust domain check if no CA certificate specifies a domain.
             naming: Naming {
                 rules: Vec::new(),
                 domains: Some(domains).filter(|domains| !domains.is_empty()),
@@ -92,10 +94,10 @@ impl Visitor {
         self
     }
 
-    /// Connects over TCP. `host`: a name or address, an IPv6 one also in brackets.
+    /// Opens a TLS connection to a node. `host` is a host name or IP address; IPv6 addresses may be in brackets.
     ///
     /// # Errors
-    /// When the connection fails, or the peer is not a trusted node.
+    /// Fails if the connection cannot be established or the peer is not a trusted node.
     pub async fn dial(&self, host: &str, port: u16) -> std::io::Result<ClientStream<TcpStream>> {
         dial(Arc::clone(&self.config), &self.naming, host, port, Expected::AnyNode).await
     }

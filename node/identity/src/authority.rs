@@ -1,5 +1,5 @@
-//! An authority for ports that have none of their own: one key that vouches for nodes, devices, systems and persons, in a folder that
-//! an administrator keeps.
+//! The built-in certificate authority, for ports without their own PKI. A single key signs certificates for nodes,
+//! devices, systems and people. All state lives in a directory managed by an administrator.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -20,24 +20,22 @@ use crate::files::{FileError, certificates};
 use crate::revoked::ListFile;
 use crate::tls::describe;
 
-/// A certificate that was issued holds from a little earlier, for clocks that are behind.
+/// Certificates are backdated by this much to tolerate clock skew.
 const BEFORE: Duration = Duration::from_secs(300);
-/// How long an authority's own certificate holds.
 const AUTHORITY_LIVES: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
-/// The files of an authority.
 const CERTIFICATE: &str = "authority.pem";
 const KEY: &str = "authority.key";
-/// Name of the list of certificates that do not count any more, in the folder of an authority.
+/// File name of the certificate revocation list (CRL) in the CA directory.
 pub const REVOKED: &str = "revoked.pem";
-/// What was issued, a line each: number, name, addresses, seconds that it lives, and from 0.3.0 on when it expires.
+/// One line per issued certificate: serial number, name, hosts, lifetime in seconds and, since 0.3.0, expiry time.
 const ISSUED: &str = "issued.tsv";
-/// Numbers that do not count any more, a line each.
+/// One revoked serial number per line.
 const NUMBERS: &str = "revoked.tsv";
 
-/// An authority, from its folder.
+/// A certificate authority backed by a directory.
 pub struct Authority {
     folder: PathBuf,
-    /// The certificate, as PEM.
+    /// The PEM-encoded CA certificate.
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
     domain: String,
@@ -46,31 +44,31 @@ pub struct Authority {
     constraints: Option<Constraints>,
 }
 
-/// What was issued.
+/// A newly issued certificate and its private key.
 #[derive(Debug)]
 pub struct Issued {
-    /// Key, certificate and the authority's certificate, as one PEM file has them.
+    /// The private key, certificate and CA certificate, concatenated as PEM.
     pub pem: String,
-    /// The number of the certificate, in hex.
+    /// The serial number, in hex.
     pub serial: String,
-    /// When it ends.
+    /// The expiry time.
     pub ends: SystemTime,
 }
 
-/// A certificate that an authority has issued.
+/// The CA's record of an issued certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
-    /// Its serial number, in hex.
+    /// The serial number, in hex.
     pub serial: String,
-    /// Whom it names.
+    /// The subject's name, such as `node/3`.
     pub name: String,
-    /// The addresses in it.
+    /// The host names and IP addresses in the certificate.
     pub hosts: Vec<String>,
-    /// For how long it was issued.
+    /// The lifetime requested at issuance.
     pub lifetime: Duration,
-    /// When it expires; not on record before 0.3.0.
+    /// The expiry time. `None` for certificates issued before 0.3.0.
     pub ends: Option<SystemTime>,
-    /// It is in the revocation list.
+    /// Whether the certificate has been revoked.
     pub revoked: bool,
 }
 
@@ -88,24 +86,25 @@ fn failed(path: &Path, why: impl std::fmt::Display) -> FileError {
 }
 
 impl Authority {
-    /// Whether a folder holds one.
+    /// Returns whether `folder` contains a CA.
     pub fn exists(folder: &Path) -> bool {
         folder.join(KEY).exists()
     }
 
-    /// Makes one in a folder that has none. `domain`: the name of the port in all certificates.
+    /// Creates a new CA in `folder`. `domain` is the SPIFFE trust domain that identifies the port in all certificates.
     ///
     /// # Errors
-    /// When there is one already, or the folder cannot be written.
+    /// Fails if `domain` is invalid, a CA already exists, or the directory cannot be written.
     pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
         Self::create(folder, domain, None)
     }
 
-    /// As [`Authority::found`], for a CA that browsers can trust without exposing other websites to its key. It is limited to
-    /// private networks, and to the subdomains and the /24 or /64 networks of `hosts`.
+    /// Like [`Authority::init`], but adds name constraints, so that a browser can trust the CA without letting it
+    /// impersonate other websites. The CA is limited to private networks, and to the subdomains and /24 or /64 networks
+    /// of `hosts`.
     ///
     /// # Errors
-    /// As [`Authority::found`].
+    /// See [`Authority::init`].
     pub fn found_constrained(folder: &Path, domain: &str, hosts: &[String]) -> Result<Self, FileError> {
         let mut constraints = Constraints::local();
         hosts.iter().for_each(|host| constraints.add(host));
@@ -128,7 +127,7 @@ impl Authority {
             ));
         }
         std::fs::create_dir_all(folder).map_err(|error| failed(folder, error))?;
-        // Two authorities of one name could not be told apart.
+        // The random suffix distinguishes CAs of the same domain.
         let common_name = format!("Portcullis {domain} {:08x}", rand::random::<u32>());
         let params = authority_params(folder, &common_name, domain, constraints)?;
         let key = new_key(folder)?;
@@ -136,15 +135,15 @@ impl Authority {
         write_secret(&key_file, &key.serialize_pem())?;
         std::fs::write(&certificate_file, certificate.pem()).map_err(|error| failed(&certificate_file, error))?;
         let authority = Self::open(folder)?;
-        // Nodes may name the list from the beginning.
+        // Write an empty CRL, so that nodes can be configured with it from the start.
         authority.write_list(&[])?;
         Ok(authority)
     }
 
-    /// The one in a folder.
+    /// Opens the CA in `folder`.
     ///
     /// # Errors
-    /// When it is not there or damaged.
+    /// Fails if the CA files are missing or corrupt.
     pub fn open(folder: &Path) -> Result<Self, FileError> {
         let (certificate_file, key_file) = (folder.join(CERTIFICATE), folder.join(KEY));
         let read = |path: &Path| {
@@ -170,7 +169,7 @@ impl Authority {
         let hash = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
         let subject = subject.tbs_certificate().subject().to_string();
         let common_name = subject.trim_start_matches("CN=").to_owned();
-        // Whom it vouches for names it by this, and by its key.
+        // Issued certificates identify their issuer by this common name and by the CA key.
         let issuer = Issuer::new(described(&common_name), key);
         Ok(Self {
             folder: folder.to_owned(),
@@ -183,23 +182,23 @@ impl Authority {
         })
     }
 
-    /// The SHA-256 fingerprint of its certificate, as browsers show it.
+    /// Returns the SHA-256 fingerprint of the CA certificate, in the format that browsers show.
     pub fn fingerprint(&self) -> &str {
         &self.fingerprint
     }
 
-    /// Whether its name constraints allow a host name or IP address.
+    /// Returns whether the CA's name constraints allow a host name or IP address.
     pub fn permits(&self, host: &str) -> bool {
         self.constraints
             .as_ref()
             .is_none_or(|constraints| constraints.permits(host))
     }
 
-    /// Replaces its certificate with one that also permits `hosts`. Issued certificates stay valid, but a peer accepts the added
-    /// hosts only once it has the new CA certificate.
+    /// Reissues the CA certificate so that it also permits `hosts`. Issued certificates stay valid, but a peer accepts
+    /// the added hosts only once it has the new CA certificate.
     ///
     /// # Errors
-    /// When the certificate cannot be written.
+    /// Fails if the certificate cannot be written.
     pub fn permit(&self, hosts: &[String]) -> Result<Self, FileError> {
         if let Some(mut constraints) = self.constraints.clone() {
             hosts.iter().for_each(|host| constraints.add(host));
@@ -213,15 +212,16 @@ impl Authority {
         Self::open(&self.folder)
     }
 
-    /// The certificate by which it is believed, as PEM.
+    /// Returns the PEM-encoded CA certificate.
     pub fn certificate(&self) -> &str {
         &self.certificate
     }
 
-    /// Vouches for somebody. `hosts`: addresses under which a node is reached, for clients that check those.
+    /// Issues a certificate for `name`. `hosts` lists a node's host names and IP addresses, for clients that verify
+    /// them.
     ///
     /// # Errors
-    /// When a host cannot stand in a certificate.
+    /// Fails if a host is invalid or excluded by the name constraints, or if the issuance cannot be recorded.
     pub fn issue(&self, name: &Name, hosts: &[String], lives_for: Duration) -> Result<Issued, FileError> {
         let bad = |error: &dyn std::fmt::Display| failed(&self.folder, error);
         let mut params = CertificateParams::default();
@@ -256,7 +256,7 @@ impl Authority {
         let key = new_key(&self.folder)?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(|error| bad(&error))?;
         let serial: String = serial.iter().map(|byte| format!("{byte:02x}")).collect();
-        // Noted first: what is not on record could not be revoked.
+        // Record the certificate before returning it, because an unrecorded certificate cannot be revoked.
         let (hosts, seconds) = (hosts.join(","), lives_for.as_secs());
         let ends_s = ends
             .duration_since(SystemTime::UNIX_EPOCH)
@@ -273,19 +273,19 @@ impl Authority {
         })
     }
 
-    /// Vouches again for somebody, with the addresses and for the time of the last certificate.
+    /// Issues a new certificate for `name`, with the hosts and lifetime of its latest certificate.
     ///
     /// # Errors
-    /// When there was none.
+    /// Fails if no certificate was issued to `name`.
     pub fn renew(&self, name: &Name) -> Result<Issued, FileError> {
         let last = self.last_issued(name)?;
         self.issue(name, &last.hosts, last.lifetime)
     }
 
-    /// Issues the certificate in a file again, with its own addresses, and for its own lifetime unless another is given.
+    /// Renews the certificate in `file` with the same hosts. Keeps its lifetime unless `lifetime` is given.
     ///
     /// # Errors
-    /// When this authority has issued nothing under its name.
+    /// Fails if this CA has never issued a certificate for that name.
     pub fn renew_file(&self, file: &Path, lifetime: Option<Duration>) -> Result<(Name, Issued), FileError> {
         let (name, _) = describe(file)?;
         let serial = certificates(file)?.first().and_then(|first| {
@@ -311,11 +311,11 @@ impl Authority {
         self.issued(name)?.pop().ok_or_else(none)
     }
 
-    /// Takes back everything that was issued to somebody, and writes the list of what does not count any more. Returns how many
-    /// certificates that were, and where the list is.
+    /// Revokes all certificates issued to `name` and rewrites the CRL. Returns the number of those certificates and the
+    /// CRL's path.
     ///
     /// # Errors
-    /// When there was none, or the list cannot be written.
+    /// Fails if no certificate was issued to `name`, or the CRL cannot be written.
     pub fn revoke(&self, name: &Name) -> Result<(usize, PathBuf), FileError> {
         let issued = self.issued(name)?;
         if issued.is_empty() {
@@ -338,10 +338,10 @@ impl Authority {
         Ok(records)
     }
 
-    /// Everything that it has issued, the oldest first.
+    /// Returns the records of all issued certificates, oldest first.
     ///
     /// # Errors
-    /// When its records cannot be read.
+    /// Fails if the record files cannot be read.
     pub fn records(&self) -> Result<Vec<Record>, FileError> {
         let read = |name: &str| match std::fs::read_to_string(self.folder.join(name)) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
@@ -373,11 +373,11 @@ impl Authority {
         Ok(records.collect())
     }
 
-    /// Writes the list of certificates that do not count any more, by their numbers in hex.
+    /// Writes a CRL that revokes the given hex serial numbers.
     fn write_list(&self, serials: &[&str]) -> Result<PathBuf, FileError> {
         let now = SystemTime::now();
         let path = self.folder.join(REVOKED);
-        // Nodes reject a lower number, so it has to grow even if the clock was set back.
+        // Nodes reject a lower CRL number, so it must increase even if the clock was set back.
         let previous = std::fs::read(&path)
             .ok()
             .and_then(|content| ListFile::parse(&content).ok()?.highest_number());
@@ -401,14 +401,14 @@ impl Authority {
         let list = list.signed_by(&self.issuer).and_then(|list| list.pem());
         let list = list.map_err(|error| failed(&path, error))?;
         replace(&path, &list)?;
-        // It is public, and a node that runs under its own user has to read the copy.
+        // The CRL is public, and a node running as another user must be able to read a copy of it.
         let public = std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644));
         public.map_err(|error| failed(&path, error))?;
         Ok(path)
     }
 }
 
-/// A positive serial number without a leading zero.
+/// Returns a random positive serial number without a leading zero byte.
 fn random_serial() -> [u8; 16] {
     let mut serial: [u8; 16] = rand::random();
     serial[0] = serial[0] & 0x7f | 0x40;
@@ -423,12 +423,12 @@ fn authority_params(
 ) -> Result<CertificateParams, FileError> {
     let mut params = described(common_name);
     params.subject_alt_names = vec![SanType::URI(text(&format!("spiffe://{domain}"), folder)?)];
-    // The default derives from the key, and Firefox rejects two certificates with one issuer and serial number.
+    // The default serial is derived from the key, and Firefox rejects two certificates with the same issuer and serial.
     params.serial_number = Some(SerialNumber::from_slice(&random_serial()));
     lives(&mut params, AUTHORITY_LIVES);
     if let Some(constraints) = constraints {
         params.name_constraints = Some(constraints.extension());
-        // Rules out signing code and email, which these constraints do not cover.
+        // Excludes code signing and email protection, which the name constraints do not cover.
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     }
     Ok(params)
@@ -441,7 +441,7 @@ fn is_host(host: &str) -> bool {
     host.parse::<IpAddr>().is_ok() || is_name
 }
 
-/// What an authority's certificate says besides its time.
+/// Returns the CA certificate's subject, basic constraints and key usages.
 fn described(name: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = rcgen::DistinguishedName::new();
@@ -463,7 +463,7 @@ fn text(text: &str, folder: &Path) -> Result<Ia5String, FileError> {
         .map_err(|_| failed(folder, format!("{text:?} is not allowed in a certificate")))
 }
 
-/// The library's own choice is several times slower in every handshake.
+/// Generates an ECDSA P-256 key. The library's default makes every handshake several times slower.
 fn new_key(folder: &Path) -> Result<KeyPair, FileError> {
     KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(|error| failed(folder, error))
 }
@@ -480,10 +480,11 @@ fn append(path: &Path, line: &str) -> Result<(), FileError> {
     written.map_err(|error| failed(path, error))
 }
 
-/// Writes a file that only its owner reads over another one, in one step: whoever reads it meanwhile finds one of the two.
+/// Atomically replaces `path` with a file that only its owner can read. Concurrent readers see either the old or the
+/// new content.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the file cannot be written.
 pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
     let mut new = path.as_os_str().to_owned();
     new.push(".new");
@@ -493,18 +494,18 @@ pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
     std::fs::rename(&new, path).map_err(|error| failed(path, error))
 }
 
-/// Writes a file that only its owner reads.
+/// Creates a file that only its owner can read.
 ///
 /// # Errors
-/// When it is there already, or cannot be written.
+/// Fails if the file already exists or cannot be written.
 pub fn write_secret(path: &Path, content: &str) -> Result<(), FileError> {
     write_secret_bytes(path, content.as_bytes())
 }
 
-/// As [`write_secret`], for binary content.
+/// Like [`write_secret`], for binary content.
 ///
 /// # Errors
-/// As [`write_secret`].
+/// See [`write_secret`].
 pub fn write_secret_bytes(path: &Path, content: &[u8]) -> Result<(), FileError> {
     use std::io::Write as _;
     use std::os::unix::fs::OpenOptionsExt as _;

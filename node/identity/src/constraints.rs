@@ -1,7 +1,7 @@
 //! Name constraints (RFC 5280, 4.2.1.10): the hosts for which a CA can issue certificates.
 //!
-//! URIs and subjects stay unconstrained. Browsers identify no website by them, and webpki rejects every certificate that such a
-//! constraint applies to.
+//! URIs and subjects are left unconstrained. Browsers do not use them to identify websites, and webpki rejects any
+//! certificate subject to such a constraint.
 
 use std::net::IpAddr;
 
@@ -28,7 +28,8 @@ pub(crate) struct Constraints {
 }
 
 impl Constraints {
-    /// Permits `localhost` and the local networks. Both lists need an entry, because a name form without one is unconstrained.
+    /// Permits `localhost` and the local networks. Neither list may be empty, since that would leave its name type
+    /// unconstrained.
     pub(crate) fn local() -> Self {
         let parse = |(address, prefix): (&str, u8)| Some(CidrSubnet::from_addr_prefix(address.parse().ok()?, prefix));
         Self {
@@ -37,7 +38,7 @@ impl Constraints {
         }
     }
 
-    /// Reads the constraints of one of our CA certificates, if it has any.
+    /// Reads the constraints from a built-in CA's certificate, if it has any.
     pub(crate) fn of(certificate: &Certificate) -> Option<Self> {
         let (_, extension) = certificate
             .tbs_certificate()
@@ -159,7 +160,7 @@ mod tests {
         for host in added {
             let pem = issue(&extended, &host).unwrap();
             verify(&pem).unwrap();
-            // The key alone does not get past the constraints that a verifier has imported.
+            // A verifier with the old CA certificate still enforces the old constraints, although the key is the same.
             verify(&pem.replace(extended.certificate(), ca.certificate())).unwrap_err();
         }
     }

@@ -1,4 +1,4 @@
-//! Keys, certificates and revocation lists as files have them: PEM or DER, in one file or in several.
+//! Loads keys, certificates and revocation lists from one or more PEM or DER files.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -13,35 +13,35 @@ use x509_cert::der::Decode as _;
 use crate::revoked::{ListFile, Revocations};
 use crate::validity::Validity;
 
-/// No file of certificates is longer, bytes.
+/// Size limit for certificate and key files.
 const LONGEST: u64 = 1 << 20;
-/// Nor one of revocation lists: over a million entries.
+/// Enough for over a million revocation entries.
 const LISTS_LONGEST: u64 = 64 << 20;
-/// DER begins with the tag of a sequence and a length of one to four more bytes. No text does.
+/// Detects DER by its SEQUENCE tag followed by a long-form length of one to four bytes. Text never starts this way.
 fn is_der(content: &[u8]) -> bool {
     matches!(content, [0x30, 0x81..=0x84, ..])
 }
 
-/// Which files say who this process is, and whom it believes.
+/// Paths to this process's certificate, private key, trusted CAs and revocation lists.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Files {
-    /// The certificate, and those between it and its authority. May hold everything else, too.
+    /// The leaf certificate followed by any intermediates. May also contain the key and the CA certificates.
     pub certificate: PathBuf,
-    /// Its private key; by default in the same file.
+    /// The private key. Defaults to the `certificate` file.
     pub key: Option<PathBuf>,
-    /// Authorities whose certificates count; by default what follows the first certificate.
+    /// The trusted CA certificates. Defaults to the certificates after the leaf in the `certificate` file.
     pub authorities: Option<PathBuf>,
-    /// Lists of certificates that do not count any more.
+    /// The certificate revocation lists (CRLs).
     pub revoked: Option<PathBuf>,
 }
 
-/// Why files cannot be used.
+/// An error in reading, validating or writing a TLS file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}: {why}", path.display())]
 pub struct FileError {
-    /// Which file.
+    /// The affected file.
     pub path: PathBuf,
-    /// What is wrong with it, and what to do.
+    /// A description of the problem and how to fix it.
     pub why: String,
 }
 
@@ -54,17 +54,17 @@ impl FileError {
     }
 }
 
-/// What the files hold.
+/// The parsed contents of the TLS files.
 #[derive(Debug)]
 pub(crate) struct Material {
-    /// The own certificate first.
+    /// The certificate chain, leaf first.
     pub(crate) chain: Vec<CertificateDer<'static>>,
     pub(crate) key: PrivateKeyDer<'static>,
     pub(crate) authorities: Vec<CertificateDer<'static>>,
     pub(crate) revoked: Arc<Revocations>,
 }
 
-/// The state of the files; `None` stands for one that cannot be read.
+/// A snapshot of the files for change detection. `None` marks an unreadable file.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Fingerprint {
     certificates: Vec<Option<Vec<u8>>>,
@@ -72,14 +72,14 @@ pub(crate) struct Fingerprint {
 }
 
 impl Material {
-    /// The period of the certificate of its chain that expires first.
+    /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub(crate) fn validity(&self) -> Result<Validity, String> {
         Validity::of(&self.chain[0], self.chain[1..].iter().chain(&self.authorities))
     }
 }
 
 impl Files {
-    /// One file with key, certificate and authorities, as `portcullis pki issue` writes it.
+    /// Uses a single file for the key, certificate and CAs, as written by `portcullis pki issue`.
     pub fn one(path: impl Into<PathBuf>) -> Self {
         Self {
             certificate: path.into(),
@@ -89,7 +89,8 @@ impl Files {
         }
     }
 
-    /// What changes when one of them does: their bytes, and of the revocation lists, which can be large, the file's metadata.
+    /// Takes a snapshot of the key and certificate contents. For the CRL file, which can be large, only metadata is
+    /// used.
     pub(crate) fn fingerprint(&self) -> Fingerprint {
         let more = [&self.key, &self.authorities].into_iter().flatten();
         let lists = self.revoked.as_ref().and_then(|path| std::fs::metadata(path).ok());
@@ -102,7 +103,7 @@ impl Files {
         }
     }
 
-    /// Reads the files at a start. `saved` has the lists that were accepted before it.
+    /// Loads the files at startup. `saved` holds the CRLs accepted in earlier runs.
     pub(crate) fn material(&self, saved: Option<&Path>) -> Result<Material, FileError> {
         let known = match saved.filter(|_| self.revoked.is_some()) {
             Some(path) => Revocations::load(path).map_err(|why| FileError::at(path, why))?,
@@ -110,7 +111,7 @@ impl Files {
         };
         let material = self.material_after(&known)?;
         match self.list_problem(&material.revoked) {
-            // There is no list to fall back on.
+            // A CRL problem is fatal only if there is no accepted CRL to fall back on.
             Some(problem) if material.revoked.issued().is_none() => Err(problem),
             _ => Ok(material),
         }
@@ -124,7 +125,7 @@ impl Files {
         Some(FileError::at(self.revoked.as_ref()?, revoked.missing.clone()?))
     }
 
-    /// The lists in force after reading their file.
+    /// Reads the CRL file and returns `previous` updated with its contents.
     pub(crate) fn revocations(
         &self,
         known: &Revocations,
@@ -142,7 +143,8 @@ impl Files {
         ))
     }
 
-    /// Reads the files. A bad list is no error here, so that it cannot block the renewal of a certificate.
+    /// Loads the files, starting from the `previous` revocations. A bad CRL is not an error here, so that it cannot
+    /// block certificate renewal.
     pub(crate) fn material_after(&self, known: &Revocations) -> Result<Material, FileError> {
         let error = |path: &Path, why: &str| FileError {
             path: path.to_owned(),
@@ -181,10 +183,10 @@ impl Files {
     }
 }
 
-/// A password or the like, as the first line of a file that only its owner may read.
+/// Reads a secret, such as a password, from the first line of a file.
 ///
 /// # Errors
-/// When it cannot be read, others may read it, or nothing stands in it.
+/// Fails if the file is unreadable or world-accessible, or if its first line is empty.
 pub fn read_secret(path: &Path) -> Result<String, FileError> {
     only_for_its_owner(path)?;
     let read = read(path)?;
@@ -203,7 +205,7 @@ pub fn read_secret(path: &Path) -> Result<String, FileError> {
     }
 }
 
-/// All certificates in a PEM file, or the one in a DER file.
+/// Reads all certificates from a PEM file, or a single certificate from a DER file.
 pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, FileError> {
     let read = read(path)?;
     if is_der(&read) && x509_cert::Certificate::from_der(&read).is_ok() {
@@ -237,7 +239,7 @@ fn read_up_to(path: &Path, longest: u64) -> Result<Vec<u8>, FileError> {
     }
 }
 
-/// PEM as editors on Windows save it, with a mark of its encoding or in two bytes a character.
+/// Strips a byte-order mark and converts UTF-16 to ASCII, for PEM files saved by Windows editors.
 fn unmarked(content: Vec<u8>) -> Vec<u8> {
     let units = |of: fn([u8; 2]) -> u16| content[2..].chunks_exact(2).map(move |pair| of([pair[0], pair[1]]));
     match content[..] {
@@ -255,7 +257,7 @@ fn signed_by_itself(certificate: &CertificateDer<'_>) -> bool {
     })
 }
 
-/// A key that every account of the machine may read is nobody's.
+/// Fails if the file is accessible to all users of the machine. Group access is allowed.
 pub(crate) fn only_for_its_owner(path: &Path) -> Result<(), FileError> {
     let error = |why: String| FileError {
         path: path.to_owned(),

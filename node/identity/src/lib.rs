@@ -1,16 +1,19 @@
-//! Who is at the other end of a connection: certificates, the names that they prove, and the encryption that comes with them.
+//! Mutual TLS for Portcullis: loads and verifies certificates, maps them to cluster identities, and provides a built-in
+//! CA.
 //!
-//! | module | idea |
+//! Start with `Identity` in the `tls` module, which accepts and opens authenticated connections.
+//!
+//! | module | purpose |
 //! |---|---|
-//! | [`files`] | what stands in PEM files |
-//! | [`names`] | from a certificate to a name of the cluster |
-//! | `revoked` | certificates that do not count any more |
-//! | `verify` | the checks of a certificate chain, ours or a peer's |
-//! | [`validity`] | from when to when a chain is valid |
-//! | [`tls`] | both ends of a connection, by files that may change |
-//! | [`anonymous_client`] | TLS clients without a name of their own |
-//! | [`web`] | connections to others than nodes |
-//! | [`authority`] | an authority for ports that have none |
+//! | [`files`] | loading keys, certificates and revocation lists |
+//! | [`names`] | mapping certificates to cluster identities |
+//! | `revoked` | certificate revocation lists |
+//! | `verify` | verification of local and peer certificate chains |
+//! | [`validity`] | validity periods of certificate chains |
+//! | [`tls`] | client and server connections, with certificate reloading |
+//! | [`anonymous_client`] | TLS clients without a locally known identity |
+//! | [`web`] | TLS connections to external servers |
+//! | [`authority`] | the built-in CA, for ports without their own PKI |
 //! | `constraints` | the hosts for which a CA can issue certificates |
 //! | [`pkcs12`] | client certificates for import into browsers |
 //! | [`web_certificate`] | a node's second certificate, for browsers |

@@ -1,23 +1,24 @@
-//! From a certificate to a name of the cluster.
+//! Maps certificates to cluster identities.
 //!
-//! Our own authority, and every other that follows SPIFFE, names whoever it vouches for by a URI. Ours end in a name of the cluster,
-//! such as `spiffe://north/node/3`. For other authorities a port says which of their names stands for which.
+//! The built-in CA, like any SPIFFE CA, identifies subjects by URI. Its URIs end in a cluster identity, as in
+//! `spiffe://north/node/3`. For other CAs, the operator configures mapping rules.
 
 use portcullis_domain::access::Name;
 use rustls::pki_types::CertificateDer;
 use webpki::EndEntityCert;
 
-/// Which names of an authority stand for which of the cluster: `spiffe://corp/ns/port/sa/node-*` for `node/*`. One `*` in each, or none.
+/// Maps a certificate name to a cluster identity, such as `spiffe://corp/ns/port/sa/node-*` to `node/*`. Either both
+/// patterns contain one `*`, or neither does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NameRule {
-    /// As the certificate has it: a URI, or `dns:` and a host name.
+    /// The pattern to match in the certificate: a URI, or `dns:` followed by a host name.
     pub certificate: String,
-    /// As the cluster calls it.
+    /// The resulting cluster identity.
     pub name: String,
 }
 
 impl NameRule {
-    /// The name that this rule gives, if it is about what stands in the certificate.
+    /// Returns the mapped identity if the rule matches `alt_name`.
     fn apply(&self, found: &str) -> Option<String> {
         let Some((before, after)) = self.certificate.split_once('*') else {
             return (self.certificate == found).then(|| self.name.clone());
@@ -27,11 +28,12 @@ impl NameRule {
     }
 }
 
-/// How certificates are turned into names: by rules, or else by a SPIFFE ID of a trusted domain.
+/// Maps certificates to identities by rule, falling back to a SPIFFE ID in a trusted domain.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Naming {
     pub(crate) rules: Vec<NameRule>,
-    /// Trust domains whose SPIFFE IDs count without a rule; none for any. One CA may serve several domains (X509-SVID 3.2).
+    /// Trust domains whose SPIFFE IDs are accepted without a rule. `None` accepts any domain. One CA may serve several
+    /// domains (X509-SVID 3.2).
     pub(crate) domains: Option<Vec<String>>,
 }
 
@@ -41,7 +43,7 @@ impl Naming {
     }
 }
 
-/// The trust domains of the SPIFFE IDs in a certificate, in lower case.
+/// Returns the lowercase trust domains of a certificate's SPIFFE IDs.
 pub(crate) fn domains_of(certificate: &CertificateDer<'_>) -> Vec<String> {
     let Ok(certificate) = EndEntityCert::try_from(certificate) else {
         return Vec::new();
@@ -53,10 +55,10 @@ fn domain(uri: &str) -> Option<String> {
     Some(uri.strip_prefix("spiffe://")?.split('/').next()?.to_ascii_lowercase())
 }
 
-/// The one name that a certificate stands for, in whatever trust domain. For describing it, not for trusting it.
+/// Returns a certificate's identity without checking its trust domain. Do not use this to authenticate peers.
 ///
 /// # Errors
-/// Why it stands for none.
+/// Fails unless the certificate maps to exactly one valid identity.
 pub fn name_of(certificate: &CertificateDer<'_>, rules: &[NameRule]) -> Result<Name, String> {
     named(certificate, rules, None)
 }
@@ -102,7 +104,7 @@ fn named(certificate: &CertificateDer<'_>, rules: &[NameRule], domains: Option<&
     }
 }
 
-/// What follows the trust domain, if that is a kind of name and an id.
+/// Returns the path of a SPIFFE ID if it is a valid `kind/id` identity.
 fn own(uri: &str) -> Option<&str> {
     let (_, name) = uri.strip_prefix("spiffe://")?.split_once('/')?;
     name.parse::<Name>().is_ok().then_some(name)

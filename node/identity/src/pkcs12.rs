@@ -12,7 +12,7 @@ use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use yasna::models::ObjectIdentifier;
 use yasna::{Tag, construct_der};
 
-/// Of both key derivations.
+/// Iteration count for deriving both the encryption key and the MAC key.
 const ITERATIONS: u32 = 100_000;
 const SHA256_BLOCK_BYTES: usize = 64;
 
@@ -28,9 +28,9 @@ const HMAC_WITH_SHA256: &[u64] = &[1, 2, 840, 113_549, 2, 9];
 const AES_256_CBC: &[u64] = &[2, 16, 840, 1, 101, 3, 4, 1, 42];
 const DIGEST_SHA256: &[u64] = &[2, 16, 840, 1, 101, 3, 4, 2, 1];
 
-/// Converts a PKCS#8 key and its certificate chain. Certificate stores show it as `label`.
+/// Converts a PEM-encoded PKCS#8 key and certificate chain to PKCS#12. `label` is the name shown in certificate stores.
 ///
-/// Returns `None` if `pem` lacks either of them.
+/// Returns `None` if `pem` lacks the key or the certificate.
 pub fn from_pem(pem: &str, label: &str, password: &str) -> Option<Vec<u8>> {
     let key = PrivatePkcs8KeyDer::from_pem_slice(pem.as_bytes()).ok()?;
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();

@@ -1,7 +1,8 @@
-//! Decides which certificate revocation lists are in force.
+//! Decides which certificate revocation lists (CRLs) are in force.
 //!
-//! A list is *accepted* if a trusted CA has signed it and it is the newest of its series: the lists of one name, key and scope.
-//! Only a newer list of that series, or the removal of its CA, ends it. A wrong file therefore never readmits a certificate.
+//! CRLs with the same issuer name, key and scope form a *series*. A CRL is *accepted* if a trusted CA signed it and it
+//! is the newest in its series. It stays in force until a newer CRL replaces it or its CA is removed, so installing the
+//! wrong file never un-revokes a certificate.
 
 mod list;
 mod saved;
@@ -22,7 +23,7 @@ use x509_cert::der::{Decode as _, Encode as _};
 use self::list::{List, Number};
 use self::signer::Signer;
 
-/// One certificate of one CA.
+/// Identifies a certificate by issuer name and serial number.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Serial {
     authority: Vec<u8>,
@@ -30,7 +31,6 @@ pub(crate) struct Serial {
 }
 
 impl Serial {
-    /// That of a certificate.
     pub(crate) fn of(certificate: &CertificateDer<'_>) -> Option<Self> {
         let certificate = Certificate::from_der(certificate).ok()?;
         let certificate = certificate.tbs_certificate();
@@ -41,7 +41,7 @@ impl Serial {
     }
 }
 
-/// The content of a file: lists, and the certificates of intermediate CAs that may have signed them.
+/// A parsed CRL file, including the certificates of any intermediate CAs that may have signed the CRLs.
 #[derive(Default)]
 pub(crate) struct ListFile {
     lists: Vec<Arc<List>>,
@@ -49,7 +49,7 @@ pub(crate) struct ListFile {
 }
 
 impl ListFile {
-    /// One list in DER, or any number in PEM.
+    /// Parses a single DER CRL, or one or more PEM CRLs.
     pub(crate) fn parse(content: &[u8]) -> Result<Self, String> {
         if let Some(list) = List::parse(content) {
             return Ok(Self {
@@ -77,7 +77,7 @@ impl ListFile {
     }
 }
 
-/// A list with the CA that has signed it.
+/// A CRL and the CA that signed it.
 #[derive(Debug, Clone)]
 struct Verified {
     signer: Signer,
@@ -89,7 +89,7 @@ impl Verified {
         self.list.issuer == other.list.issuer && self.list.scope == other.list.scope
     }
 
-    /// Whether both are complete lists, or both delta lists, of one name and scope.
+    /// Returns whether both CRLs have the same issuer name, scope and kind (complete or delta).
     fn has_role_of(&self, other: &Self) -> bool {
         self.has_scope_of(other) && self.list.base.is_some() == other.list.base.is_some()
     }
@@ -98,7 +98,7 @@ impl Verified {
         self.has_role_of(other) && self.signer.key == other.signer.key
     }
 
-    /// The number of the complete list that this delta list extends.
+    /// Returns the number of the accepted complete CRL with the same scope and key as this delta CRL.
     fn complete_number<'a>(&self, accepted: &'a [Self]) -> Option<&'a Number> {
         let mut complete = accepted.iter().filter(|one| one.list.base.is_none());
         let complete = complete.find(|one| one.has_scope_of(self) && one.signer.key == self.signer.key)?;
@@ -106,22 +106,22 @@ impl Verified {
     }
 }
 
-/// The lists in force.
+/// The CRLs in force.
 #[derive(Debug, Default)]
 pub(crate) struct Revocations {
     accepted: Vec<Verified>,
-    /// Other lists of the file that refuse certificates for as long as they are in it.
+    /// CRLs from the current file. They are enforced even if not accepted, but only while they remain in the file.
     provisional: Vec<Arc<List>>,
-    /// The first thing that is wrong with the file, and what to do.
+    /// The first problem found in the file, with a suggested fix.
     pub(crate) problem: Option<String>,
-    /// Names the trusted CAs that have no list. Whether their certificates are revoked is unknown (RFC 5280, 6.3.3).
+    /// A warning about trusted CAs without a CRL. Their certificates' revocation status is unknown (RFC 5280, 6.3.3).
     pub(crate) missing: Option<String>,
     /// The earliest `nextUpdate`.
     pub(crate) next_update: Option<SystemTime>,
 }
 
 impl Revocations {
-    /// The state after reading a file, or failing to. `chain` may have intermediate CAs.
+    /// Returns the new state after a read of the CRL file, which may have failed. `chain` may supply intermediate CAs.
     pub(crate) fn update(
         &self,
         file: Result<ListFile, String>,
@@ -155,7 +155,7 @@ impl Revocations {
         for one in &offered {
             next.accept(one);
         }
-        // A complete list includes the delta lists up to its number.
+        // Drop delta CRLs that are covered by a complete CRL with the same or a higher number.
         let accepted = next.accepted.clone();
         next.accepted
             .retain(|one| one.list.base.is_none() || one.complete_number(&accepted) < one.list.number.as_ref());
@@ -164,7 +164,7 @@ impl Revocations {
         next
     }
 
-    /// By key, because a replaced CA and its successor may have one name.
+    /// Describes the trusted CAs that have no CRL. Matches by key, because a CA and its successor may share a name.
     fn missing_lists(&self, signers: &[Signer]) -> Option<String> {
         let has_list = |signer: &Signer| self.accepted.iter().any(|one| one.signer.key == signer.key);
         let without = signers
@@ -194,12 +194,12 @@ impl Revocations {
             }
             Some(_) => "is indirect or has an unknown critical extension; get a plain list from the CA",
             None if signers.iter().any(|signer| signer.subject == list.issuer) => {
-                // Its entries are ignored, or a forged list could lock everybody out.
+                // Ignore the entries, since a forged CRL could otherwise lock everyone out.
                 let what = "has no valid signature of a trusted key with the usage cRLSign; get the CA's current list";
                 self.report(&list, what);
                 return None;
             }
-            // It may be from an intermediate CA that only clients present.
+            // Enforce the CRL provisionally: it may come from an intermediate CA that only clients present.
             None => {
                 "is not from a trusted CA; get your CA's list, or append the intermediate CA's certificate to the file"
             }
@@ -222,11 +222,12 @@ impl Revocations {
                 None => self.accepted.push(offered.clone()),
             }
         }
-        // A CA that was restored from a backup revokes under numbers that it has used before.
+        // Enforce older CRLs provisionally too, because a CA restored from a backup reuses CRL numbers for new
+        // revocations.
         self.provisional.push(Arc::clone(list));
     }
 
-    /// Reports the accepted lists that the file has lost, and notes when the next list is due.
+    /// Reports accepted CRLs that are no longer in the file, and computes `next_update`.
     fn compare_with_file(&mut self, offered: &[Verified]) {
         for kept in self.accepted.clone() {
             let list = &kept.list;
@@ -237,7 +238,7 @@ impl Revocations {
                     .iter()
                     .any(|one| one.has_role_of(&kept) && one.list.this_update >= list.this_update)
                 {
-                    // The CA goes on under a new key, so no successor of this list is due.
+                    // The CA has rotated its key, so this CRL will not be updated again.
                     continue;
                 } else {
                     "stays in force, but is missing from the file; add the CA's current list"
@@ -248,7 +249,7 @@ impl Revocations {
         }
     }
 
-    /// When the newest accepted list was issued; none if there is no such list.
+    /// Returns the issue time of the newest accepted CRL, if any.
     pub(crate) fn issued(&self) -> Option<SystemTime> {
         self.accepted.iter().map(|one| one.list.this_update).max()
     }
@@ -257,13 +258,14 @@ impl Revocations {
         self.accepted.iter().map(|one| &one.list).chain(&self.provisional)
     }
 
-    /// Whether any list has its issuer's name and its number. The lists of a CA's old and new key therefore add up.
+    /// Returns whether any CRL revokes `serial`. Issuers are matched by name, so CRLs signed with a CA's old and new
+    /// keys both apply.
     pub(crate) fn contains(&self, serial: &Serial) -> bool {
         self.lists()
             .any(|list| list.issuer == serial.authority && list.serials.contains(&serial.number))
     }
 
-    /// Whether any certificate of a chain is revoked.
+    /// Returns whether any certificate in `chain` is revoked.
     pub(crate) fn any<'a>(&self, chain: impl IntoIterator<Item = &'a CertificateDer<'a>>) -> bool {
         self.lists().any(|list| !list.serials.is_empty())
             && chain

@@ -1,7 +1,7 @@
-//! Both ends of a connection: TLS 1.3, with a certificate on each side that has one.
+//! TLS 1.3 client and server connections, with optional client certificates.
 //!
-//! When files change, new connections follow what stands there then. Open ones go on with what they began with, unless the certificate
-//! of their other end is revoked. No session is resumed: nobody would look at its certificate again.
+//! After a reload, new connections use the new files. Open connections are unaffected unless the peer's certificate is
+//! revoked. Session resumption is disabled, because it would skip certificate verification.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,26 +32,26 @@ use crate::validity::Validity;
 use crate::verify::Verifier;
 use crate::web_certificate::WebCertificate;
 
-/// Clients whose certificates are watched for expiry, and for how long after it.
+/// Limits for expiry tracking of client certificates: the number of clients, and the retention after expiry.
 const CLIENTS_MAX: usize = 10_000;
 const CLIENTS_KEPT: Duration = Duration::from_secs(24 * 3600);
 
-/// How long whoever is refused has for reading why.
+/// How long a rejected client has to read the TLS alert.
 const PARTING: Duration = Duration::from_millis(500);
 
-/// The encrypted side of whoever has connected.
+/// The client side of a TLS connection.
 pub type ClientStream<S> = client::TlsStream<S>;
 
-/// Whom a connection is to reach.
+/// The server identity that a client requires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expected {
-    /// This node, whatever its address.
+    /// A specific node, regardless of its address.
     Node(NodeId),
     /// Any node of the cluster.
     AnyNode,
 }
 
-/// Who this process is, by its certificate, and whom it believes. Clones are the same.
+/// This process's TLS identity and trusted CAs. Clones share state, including reloads.
 #[derive(Clone)]
 pub struct Identity(Arc<Inner>);
 
@@ -61,11 +61,11 @@ struct Inner {
     now: ArcSwap<Current>,
     /// The certificate for browsers, and its file.
     web: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
-    /// The bytes that `now` was made of.
+    /// The fingerprint of the files that `state` was loaded from.
     read: Mutex<Fingerprint>,
-    /// Certificates that are revoked.
+    /// Publishes revocation updates to open connections.
     revoked: watch::Sender<Arc<Revocations>>,
-    /// The longest-lasting certificate that each client has shown.
+    /// The latest-expiring certificate that each client has presented.
     clients: Mutex<BTreeMap<Name, (Validity, Option<Serial>)>>,
 }
 
@@ -73,7 +73,7 @@ struct Current {
     name: Name,
     naming: Naming,
     validity: Validity,
-    /// The lists revoke its own chain. They hold nonetheless.
+    /// Whether this process's own chain is revoked. The CRLs are enforced regardless.
     is_revoked: bool,
     server: Arc<ServerConfig>,
     client: Arc<ClientConfig>,
@@ -87,18 +87,19 @@ impl fmt::Debug for Identity {
 }
 
 impl Identity {
-    /// Reads the files and validates the chain: its time, and for a node also its CA and key usages.
+    /// Loads the files and checks the chain's validity period. For a node, also verifies its CA and key usages.
     ///
     /// # Errors
-    /// Which file cannot be used, and why.
+    /// Fails if a file is unreadable or invalid.
     pub fn read(files: Files, rules: Vec<NameRule>) -> Result<Self, FileError> {
         Self::read_with_saved_lists(files, rules, None)
     }
 
-    /// As [`Identity::read`]. The revocation lists that [`Identity::save_lists`] wrote stay in force until newer ones replace them.
+    /// Like [`Identity::read`], but the revocation lists written by [`Identity::save_lists`] stay in force until newer
+    /// lists replace them.
     ///
     /// # Errors
-    /// Which file cannot be used, and why.
+    /// Fails if a file is unreadable or invalid.
     pub fn read_with_saved_lists(files: Files, rules: Vec<NameRule>, saved: Option<&Path>) -> Result<Self, FileError> {
         let read = files.fingerprint();
         let now = Current::of(&files, &rules, files.material(saved)?)?;
@@ -113,11 +114,11 @@ impl Identity {
         })))
     }
 
-    /// Reads the files again if they have changed, and says whether they had. New connections follow what stands there then.
+    /// Reloads the files if they have changed, and returns whether they had. New connections use the reloaded files.
     ///
     /// # Errors
-    /// When the certificates cannot be used. The previous ones then stay, and new revocation lists apply nonetheless. A bad list
-    /// is reported by [`Identity::list_problem`] instead.
+    /// Fails if the certificates are unusable. The previous certificates then stay in use, but new revocation lists
+    /// still apply. A bad list is reported by [`Identity::list_problem`] instead.
     pub fn reread(&self) -> Result<bool, FileError> {
         let web = self
             .0
@@ -130,10 +131,10 @@ impl Identity {
         }
     }
 
-    /// Presents the certificate in `file`, which also has its key, to clients that ask for one of its hosts.
+    /// Loads a certificate and key from `file`, and presents the certificate to clients that request one of its hosts.
     ///
     /// # Errors
-    /// When the file cannot be used. The previous certificate then stays.
+    /// Fails if the file is unusable. The previous certificate then stays in use.
     pub fn load_web_certificate(&self, file: &Path) -> Result<(), FileError> {
         only_for_its_owner(file)?;
         let certificate = Arc::new(WebCertificate::read(file, file)?);
@@ -141,12 +142,12 @@ impl Identity {
         Ok(())
     }
 
-    /// The validity period of the certificate for browsers, if there is one.
+    /// Returns the validity period of the browser-facing certificate, if any.
     pub fn web_validity(&self) -> Option<Validity> {
         self.0.web.load_full().map(|web| web.0.validity().clone())
     }
 
-    /// The last of the trusted CA certificates, in DER. That is the root, if they form a chain.
+    /// Returns the last trusted CA certificate as DER. If the CAs form a chain, this is the root.
     pub fn authority(&self) -> Vec<u8> {
         let now = self.0.now.load();
         now.material
@@ -197,7 +198,7 @@ impl Identity {
     /// Writes the accepted revocation lists for [`Identity::read_with_saved_lists`].
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn save_lists(&self, path: &Path) -> Result<(), FileError> {
         self.0
             .now
@@ -208,50 +209,51 @@ impl Identity {
             .map_err(|why| FileError::at(path, why))
     }
 
-    /// What is wrong with the file of revocation lists. The lists that were accepted before stay in force.
+    /// Returns the problem with the CRL file, if any. Previously accepted CRLs stay in force.
     pub fn list_problem(&self) -> Option<FileError> {
         let (files, now) = (&self.0.files, self.0.now.load());
         let revoked = &now.material.revoked;
         files.list_problem(revoked).or_else(|| files.missing_list(revoked))
     }
 
-    /// When the newest accepted revocation list was issued.
+    /// Returns the issue time of the newest accepted revocation list.
     pub fn lists_issued(&self) -> Option<SystemTime> {
         self.0.now.load().material.revoked.issued()
     }
 
-    /// Who this process is.
+    /// Returns the identity in this process's certificate.
     pub fn name(&self) -> Name {
         self.0.now.load().name.clone()
     }
 
-    /// When the first certificate of its chain expires.
+    /// Returns the earliest expiry time in the certificate chain.
     pub fn ends(&self) -> SystemTime {
         self.0.now.load().validity.ends
     }
 
-    /// The period of that certificate.
+    /// Returns the validity period of the earliest-expiring certificate in the chain.
     pub fn validity(&self) -> Validity {
         self.0.now.load().validity.clone()
     }
 
-    /// The time that is left, if that is so little that people have to know.
+    /// Returns the remaining lifetime if it is short enough to warn about.
     pub fn ends_soon(&self) -> Option<Duration> {
         self.0.now.load().validity.ends_soon()
     }
 
-    /// Whether peers refuse its certificate by now, because it is expired or revoked.
+    /// Returns whether this process's certificate is expired or revoked, in which case peers reject it.
     pub fn is_invalid(&self) -> bool {
         let now = self.0.now.load();
         now.is_revoked || now.validity.is_expired()
     }
 
-    /// When the CA wanted the revocation lists replaced. Older lists still hold.
+    /// Returns the earliest `nextUpdate` of the revocation lists. Overdue lists are still enforced.
     pub fn lists_due(&self) -> Option<SystemTime> {
         self.0.now.load().material.revoked.next_update
     }
 
-    /// The certificates of the clients that have connected, unless they are revoked or expired over a day ago.
+    /// Returns the name and certificate validity of each client seen. Omits certificates that are revoked or expired
+    /// over a day ago.
     pub fn clients(&self) -> Vec<(Name, Validity)> {
         let revoked = Arc::clone(&self.0.now.load().material.revoked);
         let mut clients = self.0.clients.lock().unwrap_or_else(PoisonError::into_inner);
@@ -278,11 +280,12 @@ impl Identity {
         }
     }
 
-    /// Takes a connection, and says who is at the other end; `None` without a certificate, or with one that maps to no name. Browsers
-    /// offer those, and their users log in.
+    /// Performs the server handshake and returns the stream with the client's identity. The identity is `None` if the
+    /// client has no certificate or one that maps to no name. Browsers may offer such certificates; their users log in
+    /// instead.
     ///
     /// # Errors
-    /// Why the connection is refused.
+    /// Fails if the handshake fails, for example because the client certificate is rejected.
     pub async fn accept<S>(&self, stream: S) -> io::Result<(server::TlsStream<S>, Option<Name>)>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -314,7 +317,8 @@ impl Identity {
         Ok((stream, name.ok()))
     }
 
-    /// Resolves when the certificate of the other end of a connection is revoked, and never without one.
+    /// Returns a future that resolves when the peer's certificate is revoked. It never resolves if the peer has no
+    /// certificate.
     pub fn revocation<S>(&self, stream: &server::TlsStream<S>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let chain = stream.get_ref().1.peer_certificates();
         let serials: Vec<Serial> = chain.unwrap_or_default().iter().filter_map(Serial::of).collect();
@@ -328,25 +332,25 @@ impl Identity {
                 .await
                 .is_ok();
             if !is_revoked {
-                // Nobody reads the files any more.
+                // The `Identity` was dropped, so no further revocations can arrive.
                 pending().await
             }
         })
     }
 
-    /// Connects over TCP. `host`: a name or address, an IPv6 one also in brackets.
+    /// Opens a TLS connection over TCP. `host` is a host name or IP address; IPv6 addresses may be in brackets.
     ///
     /// # Errors
-    /// When nobody listens there, and as for [`Identity::connect`].
+    /// Fails if the TCP connection fails, or for the same reasons as [`Identity::connect`].
     pub async fn dial(&self, host: &str, port: u16, expected: Expected) -> io::Result<ClientStream<TcpStream>> {
         let now = self.0.now.load_full();
         dial(Arc::clone(&now.client), &now.naming, host, port, expected).await
     }
 
-    /// For drills: [`Identity::dial`] by a clock that is past the end of every certificate.
+    /// Like [`Identity::dial`], but with a clock at which every certificate has expired. Used in drills.
     ///
     /// # Errors
-    /// That the certificate of the other end has expired, unless something else is wrong before.
+    /// Always fails, with an expired-certificate error unless another error occurs first.
     pub async fn dial_too_late(
         &self,
         host: &str,
@@ -359,10 +363,11 @@ impl Identity {
         dial(Arc::new(config), &now.naming, host, port, expected).await
     }
 
-    /// Makes a connection encrypted, to whom it is to reach and nobody else.
+    /// Performs the client handshake on `stream` and verifies that the server is the `expected` node.
     ///
     /// # Errors
-    /// Why the other end is not believed, or does not believe us.
+    /// Fails if the handshake fails, either side rejects the other's certificate, or the server is not the expected
+    /// node.
     pub async fn connect<S>(&self, stream: S, expected: Expected) -> io::Result<client::TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -372,7 +377,7 @@ impl Identity {
     }
 }
 
-/// The year 10000, which no certificate can name (RFC 5280, 4.1.2.5).
+/// A clock fixed at the year 10000, later than any certificate's expiry (RFC 5280, 4.1.2.5).
 #[derive(Debug)]
 struct TooLate;
 
@@ -382,7 +387,7 @@ impl TimeProvider for TooLate {
     }
 }
 
-/// Connects over TCP, as [`connect`].
+/// Opens a TCP connection and calls [`connect`].
 pub(crate) async fn dial(
     config: Arc<ClientConfig>,
     naming: &Naming,
@@ -396,8 +401,8 @@ pub(crate) async fn dial(
     connect(config, naming, stream, Some(host), expected).await
 }
 
-/// Makes a connection encrypted, to the node that it is to reach. Where any node will do, so does a certificate that maps to no name
-/// and is for the host that was dialled, as on the web.
+/// Performs the client handshake and checks the server's identity. With `Expected::AnyNode`, a certificate that maps to
+/// no name is also accepted if it is valid for the dialled host, as in HTTPS.
 async fn connect<S>(
     config: Arc<ClientConfig>,
     naming: &Naming,
@@ -408,7 +413,7 @@ async fn connect<S>(
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
-    // The name in the certificate is looked at below, and not that of a host.
+    // A placeholder server name. The server's identity is checked below instead.
     let host = ServerName::try_from("node.portcullis").map_err(io::Error::other)?;
     let stream = TlsConnector::from(config).connect(host, stream).await?;
     let chain = stream.get_ref().1.peer_certificates();
@@ -431,7 +436,7 @@ where
     }
 }
 
-/// Begins the error for a server whose certificate is valid and is not known to be a node's.
+/// Prefix of the error returned when a server's certificate is valid but maps to no cluster identity.
 pub const UNNAMED_NODE: &str = "the node's certificate";
 
 fn is_for_host(certificate: &CertificateDer<'_>, host: &str) -> bool {
@@ -450,7 +455,8 @@ impl fmt::Display for Expected {
     }
 }
 
-/// Lets the other end read why it is refused: what it has sent meanwhile would otherwise reset the connection.
+/// Shuts down writes and drains the input, so that the peer can read the TLS alert. Closing with unread data would
+/// reset the connection.
 async fn part(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
     let rest = async {
         stream.shutdown().await?;
@@ -460,7 +466,7 @@ async fn part(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
     let _ = tokio::time::timeout(PARTING, rest).await;
 }
 
-/// Whether [`Identity::accept`] failed because of the client's certificate.
+/// Returns whether [`Identity::accept`] failed because of the client's certificate.
 pub fn is_refused_certificate(error: &io::Error) -> bool {
     matches!(
         error.get_ref().and_then(|cause| cause.downcast_ref()),
@@ -485,7 +491,7 @@ impl Current {
         let unusable = |error: Error| bad(format!("certificate and key cannot be used: {error}"));
         let verifier = Verifier::new(&material.authorities, Arc::clone(&material.revoked), &provider());
         let verifier = Arc::new(verifier.map_err(unusable)?);
-        // A client's file need not hold the CA of its own certificate.
+        // Verify the chain only for nodes. A client's files need not include its own issuing CA.
         if name.kind == NameKind::Node {
             verifier.own(first, more).map_err(bad)?;
         }
@@ -507,7 +513,7 @@ impl Current {
         })
     }
 
-    /// The same certificates with the lists that their file has now.
+    /// Returns a copy with the same certificates and reloaded CRLs.
     fn with_current_lists(&self, files: &Files) -> Result<Self, Error> {
         let Material {
             chain,
@@ -534,10 +540,10 @@ impl Current {
     }
 }
 
-/// Whom a file with a certificate is about, and when it ends.
+/// Returns the identity and expiry time of the certificate in a file.
 ///
 /// # Errors
-/// When there is no certificate in it, or it names nobody.
+/// Fails if the file contains no certificate, or the certificate maps to no name.
 pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
     let bad = |why: String| FileError {
         path: path.to_owned(),
@@ -551,7 +557,8 @@ pub fn describe(path: &Path) -> Result<(Name, SystemTime), FileError> {
     Ok((name, Validity::of(first, more.iter()).map_err(bad)?.ends))
 }
 
-/// The fastest exchange first that also holds against computers of tomorrow; the library would offer a slow one before X25519.
+/// Returns a crypto provider that prefers the fastest post-quantum key exchange. The library's default would offer a
+/// slow group before X25519.
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     use aws_lc_rs::kx_group::{SECP256R1, X25519, X25519MLKEM768};
     Arc::new(CryptoProvider {
@@ -570,7 +577,7 @@ fn server_config(material: &Material, verifier: Arc<Verifier>) -> Result<ServerC
     Ok(config)
 }
 
-/// For connections to nodes, with this certificate or without one.
+/// Builds the configuration for connecting to nodes, with an optional client certificate.
 pub(crate) fn client_config(own: Option<&Material>, verifier: Arc<Verifier>) -> Result<ClientConfig, Error> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -603,7 +610,7 @@ mod tests {
         Identity::read(Files::one(path), Vec::new()).unwrap()
     }
 
-    /// Connects, says a word, and tells whom the server saw; or why it failed on either side.
+    /// Connects and echoes a message. Returns the client identity seen by the server, or either side's error.
     async fn meet(client: &Identity, expected: Expected, server: &Identity) -> Result<Option<Name>, String> {
         let (near, far) = duplex(64 << 10);
         let server = server.clone();
@@ -624,7 +631,7 @@ mod tests {
         said.and(seen)
     }
 
-    /// Connects, and gives what the server waits for to close the connection.
+    /// Connects and returns the server's future that resolves when the client is revoked.
     async fn open(client: &Identity, server: &Identity) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let (near, far) = duplex(64 << 10);
         let (connected, accepted) = tokio::join!(client.connect(near, Expected::AnyNode), server.accept(far));
@@ -632,7 +639,7 @@ mod tests {
         Box::pin(server.revocation(&accepted.unwrap().0))
     }
 
-    /// What is there already.
+    /// Returns the future's output if it is ready.
     async fn at_once<T>(future: &mut (impl Future<Output = T> + Unpin)) -> Option<T> {
         poll_fn(|cx| match Pin::new(&mut *future).poll(cx) {
             Poll::Ready(value) => Poll::Ready(Some(value)),
@@ -656,7 +663,7 @@ mod tests {
             wrong.contains("the server is node/1, but node/2 was expected"),
             "{wrong}"
         );
-        // Who is no node cannot pass for one.
+        // A client certificate cannot impersonate a node.
         assert!(meet(&one, Expected::AnyNode, &tos).await.is_err());
     }
 
@@ -669,14 +676,14 @@ mod tests {
         let foreign = issued(&stranger, "system/tos-1", folder.path(), DAY);
         assert!(meet(&foreign, Expected::AnyNode, &node).await.is_err());
         let expired = issued(&authority, "system/old", folder.path(), Duration::from_secs(2));
-        // Times in certificates are whole seconds.
+        // Poll until expiry, since certificate times have one-second resolution.
         tokio::time::timeout(Duration::from_secs(30), async {
             while meet(&expired, Expected::AnyNode, &node).await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         })
         .await
-        .expect("it ends");
+        .expect("the certificate should expire");
         assert!(expired.is_invalid());
         let again = Identity::read(Files::one(folder.path().join("system-old")), Vec::new());
         assert!(again.unwrap_err().why.contains("expired"));

@@ -1,4 +1,4 @@
-//! Receives a form with files.
+//! Reads multipart forms with file uploads.
 
 use axum::body::Bytes;
 use axum::extract::Request;
@@ -12,7 +12,7 @@ use crate::frame::{Frame, View};
 use crate::language::say;
 use crate::multipart::{self, Part, Unreadable};
 
-/// Room for the fields and boundaries around the files.
+/// Allowance for text fields and multipart boundaries, on top of the file size limit.
 const OVERHEAD_BYTES: usize = 128 << 10;
 
 pub(super) struct Received {
@@ -21,7 +21,7 @@ pub(super) struct Received {
 }
 
 impl Received {
-    /// Reads the body only if the user may call `method`. The error is the page to send.
+    /// Reads the body only if the user may call `method`. On failure, returns the error page.
     pub(super) async fn read(
         frame: &Frame,
         method: &str,
@@ -59,7 +59,7 @@ impl Received {
         })
     }
 
-    /// The name and content of each file that was chosen in a field.
+    /// Returns the name and content of each file selected in `field`.
     pub(super) fn files(&self, field: &str) -> Vec<(String, Bytes)> {
         let chosen = |part: &Part| {
             let name = part
@@ -71,7 +71,7 @@ impl Received {
         self.files.iter().filter_map(chosen).collect()
     }
 
-    /// The file of a field that takes one; empty if none was chosen.
+    /// Returns the name and content of a single-file field. Both are empty if no file was selected.
     pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), Problem> {
         let mut files = self.files(field);
         match files.len() {

@@ -1,4 +1,4 @@
-//! The results of a list, container by container.
+//! Renders the per-container results of an uploaded list.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::verdict::finding;
 
 const ROWS_SHOWN: usize = 1000;
 
-/// The counts, and the rows with those that need attention first.
+/// Renders the count of each outcome and the result table. Rows that need attention come first.
 pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Markup {
     let mut counts = BTreeMap::<String, u64>::new();
     for result in &results {
@@ -39,7 +39,7 @@ pub(super) fn table(frame: &Frame, mut results: Vec<pb::ContainerResult>) -> Mar
     }
 }
 
-/// A container's number, with a link for users who may open its case.
+/// Renders a container number, linked to its case if the user may open it.
 pub(super) fn link(frame: &Frame, equipment: &str, inspection: Option<u64>) -> Markup {
     case_link(
         equipment,

@@ -1,4 +1,4 @@
-//! Uploading the files of one scan.
+//! The form and handler for uploading the files of one scan.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -13,10 +13,11 @@ use crate::frame::{Frame, View};
 use crate::language::{say, zone};
 use crate::typed;
 
-/// Leaves room within the API's 64 MiB.
+/// Leaves headroom below the API's 64 MiB limit.
 const FILES_MIB: usize = 63;
 
-/// The real time, which capture times use also in a simulated port. Without seconds, it could precede the order of a rescan.
+/// Returns the wall-clock time, which capture times use even in a simulated port. Includes seconds, because a truncated
+/// time could be earlier than the rescan order.
 pub(super) fn default_time() -> String {
     zone()
         .to_datetime(jiff::Timestamp::now())

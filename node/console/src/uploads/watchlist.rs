@@ -1,4 +1,4 @@
-//! Importing a watch list.
+//! The form and handler for importing a watch list.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -13,7 +13,7 @@ use crate::frame::{Frame, View};
 use crate::language::say;
 
 pub(super) const IMPORT: &str = "WatchlistService/ImportWatchlist";
-/// The API's limit.
+/// Matches the API's limit.
 const FILES_MIB: usize = 127;
 
 pub(super) async fn show(frame: Frame) -> Response {

@@ -1,4 +1,4 @@
-//! The marks that people drew: officers in their notes, and analysts in their readings.
+//! Manual image marks, from officers' notes and analysts' image reviews.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -8,9 +8,9 @@ use super::film::{Geometry, outline};
 use crate::language::say;
 use crate::words::person;
 
-/// A person's mark on one image.
+/// A mark that a user drew on one image.
 pub(crate) struct Drawn<'a> {
-    /// Of its SVG group.
+    /// ID of the mark's SVG group.
     id: String,
     label: String,
     by: &'a str,
@@ -18,7 +18,8 @@ pub(crate) struct Drawn<'a> {
     mark: pb::ImageMark,
 }
 
-/// The officers' marks that are not retracted, labelled A, B and so on. A retraction changes no other label.
+/// Returns the officers' unretracted marks, labelled A, B and so on. Retracting a mark does not change the other
+/// labels.
 pub(crate) fn own_marks(notes: &[pb::CaseNote]) -> impl Iterator<Item = (String, &pb::CaseNote, pb::ImageMark)> {
     let marked = notes.iter().filter_map(|note| Some((note, note.mark?)));
     let labelled = (0_u32..).zip(marked).map(|(at, (note, mark))| {
@@ -42,7 +43,7 @@ pub(super) fn in_notes<'a>(notes: &'a [pb::CaseNote], scan: &Scan<'_>) -> Vec<Dr
     .collect()
 }
 
-/// The readers' marks on exactly this image, labelled R1, R2 and so on throughout the case.
+/// Returns the reviewers' marks on this exact image. Labels (R1, R2 and so on) are numbered across the whole case.
 pub(super) fn in_reviews<'a>(
     case: &pb::Inspection,
     reviews: &'a [pb::ImageReview],
@@ -75,7 +76,7 @@ pub(super) fn shapes(marks: &[Drawn<'_>], geometry: &Geometry) -> Markup {
     html! { @for one in marks { g.own id=(one.id) { (outline(geometry.bounds(&one.mark), &one.label)) } } }
 }
 
-/// Each mark with its author and comment, and its position if the image is still there.
+/// Lists each mark with its author and comment. Includes the position if the image is still available.
 pub(crate) fn list(marks: &[Drawn<'_>], geometry: Option<&Geometry>) -> Markup {
     html! {
         ul.marked {

@@ -1,4 +1,4 @@
-//! One image as the viewer's scripts take it: its address, its scale, and where the container stands in it.
+//! Renders one image pane with the data that the viewer scripts need: URL, scale and container position.
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
@@ -7,33 +7,33 @@ use crate::language::say;
 use crate::readings::Picture;
 use crate::words::tenths;
 
-/// The size and scale of a PNG, and the container in it.
+/// The size and scale of a PNG, and the container's position in it.
 #[derive(Default)]
 pub(crate) struct Geometry {
     pub(super) size: [f64; 2],
     /// Millimetres per column and per row.
     pitch: [f64; 2],
-    /// Left, top, width and height; none if no container was located.
+    /// Left, top, width and height, in pixels. `None` if no container was located.
     container: Option<[f64; 4]>,
     /// The container's front is at the right.
     mirrored: bool,
 }
 
-/// An image of a viewer. Without an address it could not be read.
+/// An image shown in the viewer.
 #[derive(Default)]
 pub(crate) struct Film {
-    /// With a query.
+    /// The image URL, including a query string. Empty if the image could not be read.
     pub(crate) address: String,
     pub(crate) geometry: Geometry,
     pub(crate) two_energies: bool,
-    /// The view that a new mark names; none if it takes no marks.
+    /// The view recorded in new marks. `None` if the image cannot be marked.
     pub(crate) view: Option<pb::Modality>,
-    /// SVG.
+    /// The SVG overlay.
     pub(crate) marks: Markup,
     pub(crate) caption: Markup,
 }
 
-/// The detail of an image's finding; empty if it has no such finding.
+/// Returns the detail of the finding with `code`, or an empty string if there is none.
 pub(crate) fn detail<'a>(evidence: &'a pb::Evidence, code: &str) -> &'a str {
     let mut findings = evidence.findings.iter().filter_map(|one| one.finding.as_ref());
     findings.find(|one| one.code == code).map_or("", |one| &one.detail)
@@ -47,7 +47,7 @@ fn corners(located: &str) -> Option<[f64; 4]> {
 }
 
 impl Geometry {
-    /// `located` is the detail of `CONTAINER_LOCATED`.
+    /// `location_detail` is the detail text of the `CONTAINER_LOCATED` finding.
     fn new(picture: &Picture, located: &str) -> Self {
         let ((width, height), (across, down)) = (picture.drawn_size(), picture.stretch());
         let drawn = |[left, top, right, bottom]: [f64; 4]| {
@@ -66,7 +66,7 @@ impl Geometry {
         }
     }
 
-    /// Left, top, width and height of a mark, in pixels.
+    /// Returns a mark's left, top, width and height, in pixels.
     pub(crate) fn bounds(&self, mark: &pb::ImageMark) -> [f64; 4] {
         let [left, top, right, bottom] =
             [mark.left, mark.top, mark.right, mark.bottom].map(|edge| f64::from(edge) / 10_000.0);
@@ -79,7 +79,8 @@ impl Geometry {
         ]
     }
 
-    /// Where an examiner finds a mark, and its size. Like the engine's places, it is measured to its nearest edges.
+    /// Describes a mark's position and size for an examiner. As with automatic marks, distances are measured to the
+    /// mark's nearest edges.
     pub(super) fn position(&self, mark: &pb::ImageMark) -> String {
         let [x, y, width, height] = self.bounds(mark);
         let metres = |pixels: f64, axis: usize| tenths(pixels.max(0.0) * self.pitch[axis] / 1000.0);
@@ -115,7 +116,7 @@ impl Film {
         }
     }
 
-    /// The plain image under its marks. As a `fallback`, only a browser without scripts loads it.
+    /// Renders the static image with its marks. If `fallback` is set, only browsers without JavaScript load the image.
     pub(super) fn still(&self, fallback: bool) -> Markup {
         let [width, height] = self.geometry.size;
         let shows = match self.view {
@@ -158,7 +159,7 @@ impl Film {
     }
 }
 
-/// A labelled rectangle in SVG.
+/// Renders a labelled SVG rectangle.
 pub(crate) fn outline(bounds: [f64; 4], label: &str) -> Markup {
     let [x, y, width, height] = bounds.map(f64::round);
     html! {

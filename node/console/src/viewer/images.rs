@@ -24,7 +24,7 @@ macro_rules! scripts {
     };
 }
 
-/// The address and source of each module.
+/// The URL path and source of each JavaScript module.
 #[rustfmt::skip]
 pub(crate) const SCRIPTS: &[(&str, &str)] = scripts![
     "annotations", "comparison", "dom", "embedded", "gestures", "http", "pane", "radiograph", "reading", "sheet", "single",
@@ -39,7 +39,7 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/image/pane", get(pane))
 }
 
-/// The address of an image by its digest, which image analysts may read too.
+/// Returns an image's digest-based URL, which image analysts may also access.
 pub(crate) fn address(evidence: &pb::Evidence) -> String {
     format!("/image?digest={}", hex(&evidence.digest))
 }
@@ -53,7 +53,7 @@ pub(crate) async fn by_digest(api: &ApiClient, digest: &[u8]) -> Result<Picture,
     drawable(Picture::of(&readings::load(api, target).await?))
 }
 
-/// One of the image files of a scanner's record.
+/// Fetches one of the image files in a scanner record.
 pub(crate) async fn original(api: &ApiClient, inspection: u64, pass: u32, file: u32) -> Result<Picture, Status> {
     let request = pb::GetScanFileRequest {
         inspection,
@@ -69,7 +69,7 @@ pub(crate) fn from_strips(strips: Vec<pb::ImageStrip>) -> Result<Picture, Status
     drawable(Picture::of(&Vec::from_iter(contents)))
 }
 
-/// The image that a query names: by `digest`, or by `inspection`, `pass` and `file`.
+/// Fetches the image identified by `digest`, or by `inspection`, `pass` and `file`.
 async fn named(api: &ApiClient, asked: &Fields) -> Result<Picture, Status> {
     if let (Ok(inspection), Ok(pass), Ok(file)) = (
         asked.get("inspection").parse(),
@@ -90,7 +90,7 @@ async fn stored(api: ApiClient, Query(query): Parameters) -> Response {
     png(named(&api, &asked).await, &asked).await
 }
 
-/// A scan to compare with, as a part of a page.
+/// Serves a comparison scan as an HTML fragment.
 async fn pane(api: ApiClient, Query(query): Parameters) -> Response {
     let asked = Fields(query);
     let address = crate::controls::address("/image", &[("digest", asked.get("digest"))]);
@@ -102,7 +102,7 @@ async fn pane(api: ApiClient, Query(query): Parameters) -> Response {
     }
 }
 
-/// The image of a device in a pass.
+/// Serves the image that a device took during a pass.
 pub(crate) async fn image(api: ApiClient, Path(inspection): Path<u64>, Query(query): Parameters) -> Response {
     let asked = Fields(query);
     let contents = readings::of(
@@ -115,7 +115,7 @@ pub(crate) async fn image(api: ApiClient, Path(inspection): Path<u64>, Query(que
     png(contents.and_then(|contents| drawable(Picture::of(&contents))), &asked).await
 }
 
-/// In grey, unless the query has `deep` or `thumbnail`.
+/// Responds with a PNG, which is plain greyscale unless the query sets `deep` or `thumbnail`.
 pub(crate) async fn png(picture: Result<Picture, Status>, asked: &Fields) -> Response {
     let picture = match picture {
         Ok(picture) => picture,

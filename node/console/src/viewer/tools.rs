@@ -1,25 +1,25 @@
-//! The controls around a viewer's images. `assets/viewer/toolbar.js` has what they do.
+//! Renders the viewer's controls. Their behaviour is implemented in `assets/viewer/toolbar.js`.
 
 use maud::{Markup, html};
 
 use super::film::Film;
 use crate::language::say;
 
-/// A viewer and what it offers.
+/// An image viewer and its enabled features.
 #[derive(Default)]
 pub(crate) struct Viewer {
-    /// Under this name the browser keeps unsent work.
+    /// The browser storage key for unsubmitted work.
     pub(crate) draft: String,
     /// The views of one scan.
     pub(crate) films: Vec<Film>,
     pub(crate) marking: bool,
-    /// The address of the comparable scans.
+    /// The URL that lists comparable scans.
     pub(crate) comparable: Option<String>,
-    /// For a viewer within a longer page: what its full screen says about the container.
+    /// The container caption shown in full-screen mode. Set when the viewer is embedded in a longer page.
     pub(crate) title: Option<Markup>,
 }
 
-/// `keys` are separated by spaces, and `icon` is an SVG path in a square of 16.
+/// Renders a toolbar button. `keys` lists space-separated shortcuts, and `icon` is an SVG path on a 16×16 grid.
 fn button(name: &str, keys: &str, label: &str, hint: Option<String>, icon: &str) -> Markup {
     let key = keys.split(' ').next().unwrap_or_default().replace("Backspace", "⌫");
     html! {
@@ -36,7 +36,7 @@ impl Viewer {
         self.films.iter().any(|film| film.two_energies)
     }
 
-    /// `below` follows the image and its status line.
+    /// Renders the viewer, with `below` placed after the image and its status line.
     pub(crate) fn figure(&self, below: &Markup) -> Markup {
         html! {
             figure.xray data-draft=(self.draft) {
@@ -107,7 +107,7 @@ impl Viewer {
     }
 }
 
-/// Where a script reports a failed request.
+/// Renders the placeholder in which scripts report a failed request.
 pub(crate) fn alert() -> Markup {
     html! { p.failure role="alert" data-offline=(say!("request-failed")) {} }
 }

@@ -1,13 +1,13 @@
-//! What became of an inbox file, as acknowledgements for the partner and as text for the operator.
+//! The outcome of processing an inbox file, as EDIFACT acknowledgements for the partner and as text for the operator.
 
 use portcullis_command::failure::plain;
 use portcullis_edifact::{Acknowledgement, ContainerError, SyntaxFault, Verdict};
 use portcullis_proto::v1;
 
 pub(super) struct Answer {
-    /// Why the whole interchange is rejected.
+    /// Set if the whole interchange was rejected.
     pub(super) fault: Option<SyntaxFault>,
-    /// One for each message, or one for a rejected interchange.
+    /// One acknowledgement per message, or a single acknowledgement for a rejected interchange.
     pub(super) messages: Vec<Acknowledgement>,
     pub(super) counts: v1::DocumentCounts,
 }
@@ -30,7 +30,7 @@ impl Answer {
         }
     }
 
-    /// Findings about containers are left out: they can tell what others have declared.
+    /// Converts the cluster's response. Omits per-container findings, which could reveal other parties' declarations.
     pub(super) fn of(response: &v1::SubmitDocumentResponse) -> Self {
         let error = |container: &str, refusal: &v1::DocumentRefusal| ContainerError {
             container: container.to_owned(),
@@ -81,7 +81,7 @@ impl Answer {
             .unwrap_or(Verdict::Partly)
     }
 
-    /// One line for each refusal.
+    /// Returns one line per refusal.
     pub(super) fn reasons(&self) -> Vec<String> {
         let line = |error: &ContainerError| match error.container.as_str() {
             "" => error.reason.clone(),
@@ -94,7 +94,7 @@ impl Answer {
             .collect()
     }
 
-    /// For the person who has put a file into a folder.
+    /// Returns the plain-text receipt for a user who dropped the file into a shared folder.
     pub(super) fn text(&self, file: &str) -> String {
         let mut lines = vec![match self.verdict() {
             Verdict::Accepted => format!("{file} was accepted: {}.", self.summary()),
@@ -110,7 +110,7 @@ impl Answer {
         lines.iter().map(|line| plain(line) + "\r\n").collect()
     }
 
-    /// The counts that are not zero, in words.
+    /// Summarises the non-zero counts.
     pub(super) fn summary(&self) -> String {
         let counts = &self.counts;
         let named = [

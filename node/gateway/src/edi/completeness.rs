@@ -1,12 +1,12 @@
-//! Tells whether a document other than EDIFACT has been written to its end. Whether it is valid is for the cluster to say.
+//! Detects whether a non-EDIFACT document has been fully written. Validation is left to the cluster.
 
 use portcullis_edifact::Format;
 use serde::de::IgnoredAny;
 
-/// No document is shorter, and fewer bytes do not tell the format.
+/// No valid document is shorter, and format detection needs at least this many bytes.
 const BYTES_MIN: usize = 12;
 const ZIP_START: &[u8] = b"PK\x03\x04";
-/// A zip archive ends with a record of this length, and a comment of up to 64 KiB.
+/// Size of a zip archive's end-of-central-directory record, which may be followed by a comment of up to 64 KiB.
 const ZIP_END_BYTES: usize = 22;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub(super) enum Ending {
     Present,
     /// A table's last row has all columns but no line break, which some programs omit.
     Doubtful,
-    /// With what is wrong.
+    /// Holds a description of the problem.
     Missing(&'static str),
 }
 
@@ -39,7 +39,7 @@ pub(super) fn ending(bytes: &[u8]) -> Ending {
             "the workbook is cut off",
         );
     }
-    // The structure is in ASCII whatever the encoding. This drops byte-order marks and the zeros of UTF-16.
+    // Structural characters are ASCII in every encoding. Filtering drops byte-order marks and UTF-16 zero bytes.
     let ascii = bytes
         .iter()
         .filter(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
@@ -54,7 +54,7 @@ pub(super) fn ending(bytes: &[u8]) -> Ending {
             let is_cut = serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof());
             require(!is_cut, "the JSON is cut off")
         }
-        // Windows gives a copy its full size first.
+        // Windows preallocates a file's full size when copying, so the unwritten part reads as zeros.
         _ if bytes.ends_with(&[0; 4]) && is_text_table(bytes) => Ending::Missing("the file ends in zero bytes"),
         _ if is_text_table(bytes) => table_ending(&text),
         _ => Ending::Present,

@@ -1,4 +1,4 @@
-//! An inbox as a shared folder: whether it is mounted, which of its files are documents, and the answers for its users.
+//! Supports inboxes on shared folders: checks the mount, skips temporary and locked files, and writes text receipts.
 
 use std::fs::{self, File, Permissions};
 use std::io::Write as _;
@@ -11,11 +11,11 @@ use portcullis_command::files;
 use super::partners::Partner;
 use crate::state::{at, create_private, read_if_present, replace};
 
-/// In the inbox of a partner without an outbox.
+/// The inbox subdirectory that holds receipts for a partner without an outbox.
 const ANSWERS: &str = "answers";
-/// In a partner's state directory: the inbox that was last used, and whether it was a mount point.
+/// A file in the partner's state directory that records the last inbox path and whether it was a mount point.
 const KNOWN_INBOX: &str = "inbox.txt";
-/// Endings of files that are being uploaded or downloaded, and of editors' locks and backups.
+/// Suffixes of transfers in progress, and of editors' lock and backup files.
 const TEMPORARY: [&str; 9] = [
     ".tmp",
     ".temp",
@@ -35,7 +35,7 @@ pub(super) fn is_ignored(name: &str) -> bool {
         || TEMPORARY.iter().any(|ending| name.ends_with(ending))
 }
 
-/// Whether Excel, LibreOffice or another program has a lock file for a document.
+/// Returns whether Excel, LibreOffice or another program has a lock file for the document.
 pub(super) fn is_locked(inbox: &Path, name: &str) -> bool {
     let locks = [
         format!("~${name}"),
@@ -46,7 +46,7 @@ pub(super) fn is_locked(inbox: &Path, name: &str) -> bool {
     locks.iter().any(|lock| inbox.join(lock).exists())
 }
 
-/// Creates an inbox at its first use. From then on, it fails if the inbox is gone or only an empty mount point is left.
+/// Creates the inbox on first use. Later calls fail if the inbox is missing or appears to be an empty mount point.
 pub(super) fn prepare(partner: &Partner, inbox: &Path, home: &Path) -> Result<(), Failure> {
     let record = home.join(KNOWN_INBOX);
     let known = read_if_present(&record)?.unwrap_or_default();
@@ -65,7 +65,7 @@ pub(super) fn prepare(partner: &Partner, inbox: &Path, home: &Path) -> Result<()
     let answers = inbox.join(ANSWERS);
     if partner.text_answers && answers_directory(partner).is_none() {
         at(&answers, "create the directory", fs::create_dir(&answers))?;
-        // The inbox's own permissions decide who reads the answers. A share may have no modes.
+        // The inbox's permissions control access to the receipts. Ignore errors, since a share may not support modes.
         let _ = fs::set_permissions(&answers, Permissions::from_mode(0o755));
     }
     let current = if is_mount { mounted } else { plain };
@@ -76,13 +76,13 @@ pub(super) fn prepare(partner: &Partner, inbox: &Path, home: &Path) -> Result<()
     Ok(())
 }
 
-/// None for a partner with an outbox, and if the directory is missing or a link.
+/// Returns `None` if the partner has an outbox, or if the directory is missing or a symlink.
 pub(super) fn answers_directory(partner: &Partner) -> Option<PathBuf> {
     let directory = partner.inbox.as_ref().filter(|_| partner.text_answers)?.join(ANSWERS);
     fs::symlink_metadata(&directory).ok()?.is_dir().then_some(directory)
 }
 
-/// Puts a file among the answers, unless the partner has an outbox.
+/// Writes a file to the receipts directory. Does nothing if the partner has an outbox.
 pub(super) fn answer(partner: &Partner, name: &str, content: &[u8]) -> Result<(), Failure> {
     let Some(inbox) = partner.inbox.as_ref().filter(|_| partner.text_answers) else {
         return Ok(());
@@ -90,7 +90,7 @@ pub(super) fn answer(partner: &Partner, name: &str, content: &[u8]) -> Result<()
     let directory =
         answers_directory(partner).ok_or_else(|| files::failure(inbox, "the directory for answers is missing"))?;
     let (staged, path) = (directory.join(".next"), directory.join(name));
-    // A new file and a rename follow no link that a user of the folder has left.
+    // Create a new file and rename it, to avoid following a symlink planted in the shared folder.
     let _ = fs::remove_file(&staged);
     let written = File::create_new(&staged).and_then(|mut file| {
         let _ = file.set_permissions(Permissions::from_mode(0o644));

@@ -1,4 +1,4 @@
-//! A partner's inbox: submits each complete file, acknowledges it, and removes it or puts it aside.
+//! Processes a partner's inbox: submits each complete file, acknowledges it, and then removes or archives it.
 
 use std::cell::RefCell;
 use std::fs::{self, File, Metadata};
@@ -28,30 +28,30 @@ use super::{Gateway, PROCESSED, REJECTED, folder, taken};
 use crate::fence::Site;
 use crate::state::{at, create_private, sync, write_durably};
 
-/// A table without a final line break has to be unchanged this many times as long as other files.
+/// Multiplies the settle time for a table that has no final line break.
 pub(super) const DOUBTFUL_SETTLE_FACTOR: u32 = 5;
 
-/// A blocked inbox raises its alarm again this often.
+/// Interval between repeated alarms for a blocked inbox.
 const BLOCKED_ALARM_INTERVAL_MS: u64 = 3_600_000;
 
-/// A file in an inbox, as it was when the directory was listed.
+/// A file with its metadata at the time the directory was listed.
 struct Arrival {
     path: PathBuf,
     metadata: Metadata,
 }
 
-/// Whether a file can be submitted.
+/// The result of the checks that precede submission.
 enum Check {
     Submit,
-    /// Its end is missing and may still come.
+    /// The file is truncated but may still be growing.
     Wait(String),
     Reject(SyntaxFault, String),
 }
 
-/// What a pass over an inbox left for later.
+/// The result of one poll of an inbox.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Left {
-    /// A file has changed too recently.
+    /// The poll stopped at a file that changed too recently.
     pub(super) unsettled: bool,
 }
 
@@ -60,7 +60,7 @@ impl Arrival {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Differs for every delivery, even of the same bytes under the same name.
+    /// Returns an ID that is unique per delivery, even for the same content under the same name.
     fn identity(&self) -> String {
         let file = &self.metadata;
         let facts = format!(
@@ -74,13 +74,15 @@ impl Arrival {
         format!("edi-{:.40}", Digest::of(facts.as_bytes()).to_string())
     }
 
-    /// The same after a crash, and another one for the next file of this name.
+    /// Returns the name of the archived copy. It is stable across crashes but differs for the next file of the same
+    /// name.
     fn copy_name(&self) -> String {
         let file = &self.metadata;
         format!("{}.{:09}-{:.50}", file.ctime(), file.ctime_nsec(), self.name())
     }
 
-    /// Keeps the end of a long name, so that the copy of a rejected file still opens.
+    /// Prefixes the name with the ctime and `label`. Long names are truncated at the start, so that a rejected file's
+    /// copy keeps its extension.
     fn labelled_name(&self, label: &str) -> String {
         let name = self.name();
         let start = name.char_indices().nth_back(49).map_or(0, |(at, _)| at);
@@ -100,7 +102,8 @@ impl Arrival {
         fs::symlink_metadata(&self.path).is_ok_and(|now| facts(&now) == facts(&self.metadata))
     }
 
-    /// At most one byte more than the reader takes. A partner's link must not get another file submitted.
+    /// Reads up to one byte past the parser's size limit. Does not follow symlinks, which would let a partner submit
+    /// other files on this host.
     fn read(&self) -> io::Result<Vec<u8>> {
         let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
         let mut bytes = Vec::new();
@@ -110,7 +113,7 @@ impl Arrival {
     }
 }
 
-/// Since the last change, by the time of the inode: uploads often keep the sender's modification time.
+/// Returns the time since the last change. Uses ctime, because uploads often preserve the sender's mtime.
 pub(super) fn age(file: &Metadata) -> Duration {
     let changed_ms = file
         .ctime()
@@ -119,12 +122,12 @@ pub(super) fn age(file: &Metadata) -> Duration {
     Duration::from_millis(time::now().saturating_sub(u64::try_from(changed_ms).unwrap_or(0)))
 }
 
-/// The regular files of a directory, oldest first, without hidden ones.
+/// Lists the regular, non-hidden files in `directory`, oldest first.
 fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
     let mut files = Vec::new();
     for entry in at(directory, "list the directory", fs::read_dir(directory))? {
         let entry = at(directory, "list the directory", entry)?;
-        // It may have been renamed meanwhile.
+        // The file may have been renamed since it was listed.
         if let Some(metadata) = entry.metadata().ok().filter(Metadata::is_file) {
             files.push(Arrival {
                 path: entry.path(),
@@ -137,7 +140,7 @@ fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
     Ok(files)
 }
 
-/// Deletes the copies whose time is up, since they hold names.
+/// Deletes expired copies, journal entries and receipts. The copies contain personal names.
 pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failure> {
     let home = &outbox.home;
     for (name, keep) in [
@@ -163,15 +166,15 @@ pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failur
     Ok(())
 }
 
-/// Takes the files in order. It stops at one that cannot be taken now, so that no cancellation overtakes its original; only a
-/// file that is locked or lacks its end is passed over.
+/// Processes the inbox files in order. Stops at the first file that cannot be processed yet, so that a cancellation
+/// never overtakes its original. Only locked or truncated files are skipped.
 pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<Left, Failure> {
     let partner = outbox.borrow().partner.clone();
     let Some(inbox) = &partner.inbox else {
         return Ok(Left::default());
     };
     let created = folder::prepare(&partner, inbox, &outbox.borrow().home);
-    // The loop of the statuses reports why there is no cluster.
+    // If no cluster is available, the status loop reports the reason.
     let current = || {
         gateway
             .fence
@@ -203,7 +206,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
             return Ok(Left { unsettled: true });
         }
         let may_grow = age(&file.metadata) < gateway.settings.incomplete;
-        // A lock that a crash has left behind must not hide a document for ever.
+        // Locks are honoured only for a limited time, so that a stale lock file cannot block a document forever.
         if may_grow && folder::is_locked(inbox, &file.name()) {
             continue;
         }
@@ -227,7 +230,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         if !answered && !take(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
             continue;
         }
-        // A new file of the same name waits for the next round.
+        // If a new file has replaced this one, leave it for the next poll.
         if file.is_unchanged() {
             if let Err(failure) = file.remove(&bytes) {
                 return Err(Box::pin(report_blocked(&site, &partner, failure)).await);
@@ -244,7 +247,7 @@ async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) ->
     let marked = GatewayFault::InboxBlocked.mark(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
     let request_id = format!("edi-{:.40}", Digest::of(&marked).to_string());
     if let Err(unsent) = submit(site, partner, request_id, &marked).await {
-        failure.what = format!("{}; customs was not told: {}", failure.what, unsent.what);
+        failure.what = format!("{}; customs was not notified: {}", failure.what, unsent.what);
     }
     failure
 }
@@ -268,7 +271,7 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
 fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     let interchange = match edifact::read(bytes, &ReadOptions::default(), || [0; 16]) {
         Ok(interchange) => interchange,
-        // An upload can stop inside a character.
+        // A partial upload can end in the middle of a multi-byte character.
         Err(error @ (ReadError::Truncated { .. } | ReadError::Encoding(_))) if may_grow => {
             return Check::Wait(error.to_string());
         }
@@ -318,7 +321,7 @@ fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     Check::Submit
 }
 
-/// Returns whether the file is done with.
+/// Submits and acknowledges one file. Returns `false` if the file is incomplete and must stay in the inbox.
 async fn take(
     gateway: &Gateway<'_>,
     site: &Site,
@@ -333,7 +336,7 @@ async fn take(
         failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
         failure
     };
-    // Acknowledging an acknowledgement would never end.
+    // Never acknowledge an acknowledgement, which would loop forever.
     if let Some(receipt) = edifact::receipt(bytes) {
         if receipt.rejected && !(partner.test && edifact::is_test(bytes)) {
             let marked = GatewayFault::PartnerRejected.mark(file.metadata.ctime().cast_unsigned(), bytes);
@@ -354,7 +357,7 @@ async fn take(
     let envelope = edifact::envelope(bytes);
     let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
     let reject = async |fault: SyntaxFault, reason: String| {
-        // The cluster refuses it too, and so customs learns of it.
+        // Submit the file marked as rejected, so that the cluster also refuses it and customs is notified.
         if !edifact::is_test(bytes) {
             let marked = edifact::mark_rejected(bytes, &reason);
             Box::pin(submit(site, partner, file.identity(), &marked))
@@ -429,7 +432,7 @@ fn departed(response: &v1::SubmitDocumentResponse) -> Vec<String> {
     departed.map(|one| one.equipment_id.clone()).collect()
 }
 
-/// Puts a file with `reasons` aside, and keeps one without if that is configured.
+/// Archives a rejected file with its `reasons`. If there are none, archives the file only when retention is configured.
 fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reasons: &[String]) -> Result<(), Failure> {
     if reasons.is_empty() && gateway.settings.keep_processed.is_zero() {
         return Ok(());
@@ -445,7 +448,7 @@ fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reason
     sync(&directory)
 }
 
-/// The envelope of a response, which returns the routing addresses of the partner's own interchange.
+/// Builds a response envelope that echoes the routing addresses of the partner's interchange.
 fn reply(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
     let mut reply = envelope.clone();
     if let Some(received) = received.filter(|received| received.sender.id == envelope.recipient.id) {

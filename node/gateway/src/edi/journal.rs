@@ -1,4 +1,4 @@
-//! The files that were submitted for a partner, one JSON object a line, so that those lost in a restore can be found.
+//! A JSON Lines journal of a partner's submitted files, used to find submissions lost in a cluster restore.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -19,20 +19,20 @@ const FILE: &str = "submitted.jsonl";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Submission {
-    /// Its name in the inbox.
+    /// The file's name in the inbox.
     pub(super) file: String,
-    /// The name of its copy, if one is kept.
+    /// The name of the archived copy, if copies are retained.
     pub(super) copy: String,
-    /// The interchange control reference, by which the partner finds it.
+    /// The interchange control reference, which identifies the file to the partner.
     pub(super) reference: String,
     pub(super) summary: String,
-    /// The containers whose departure it recorded.
+    /// The containers that this file reported as departed.
     pub(super) departed: Vec<String>,
     pub(super) at_ms: u64,
     pub(super) cluster: String,
-    /// That cluster's log has all its effects at this size.
+    /// A log size at which `cluster` contained all effects of this submission.
     pub(super) log_size: u64,
-    /// The last other cluster that has it, or was told of its loss.
+    /// The latest successor cluster that either contains this submission or was notified of its loss.
     pub(super) settled_in: String,
 }
 
@@ -44,7 +44,7 @@ impl Submission {
         self.cluster != now.cluster_id && !is_settled && !is_restored
     }
 
-    /// The line break comes first, so that a line torn by a crash does not spoil the next one.
+    /// Encodes the entry with a leading newline, so that a torn write does not corrupt the next entry.
     fn line(&self) -> String {
         format!("\n{}", json!(self))
     }
@@ -60,7 +60,8 @@ pub(super) fn append(home: &Path, submission: &Submission) -> Result<(), Failure
     at(&path, "write the file", file.and_then(append))
 }
 
-/// Oldest first. The file of a torn line was not acknowledged, and so was submitted again.
+/// Reads all entries, oldest first. Torn lines are safe to skip: their files were never acknowledged, so they were
+/// resubmitted.
 pub(super) fn read(home: &Path) -> Result<Vec<Submission>, Failure> {
     let path = home.join(FILE);
     let bytes = read_if_present(&path)?.unwrap_or_default();
@@ -108,8 +109,8 @@ mod tests {
             })
         };
         assert!(!is_lost("", "A", 0) && !is_lost("", "AB", 10) && is_lost("", "AB", 9));
-        assert!(!is_lost("B", "AB", 9) && !is_lost("B", "ABC", 9), "it is named once");
-        assert!(is_lost("B", "AC", 9) && !is_lost("B", "AC", 10), "a second attempt");
+        assert!(!is_lost("B", "AB", 9) && !is_lost("B", "ABC", 9), "reported only once");
+        assert!(is_lost("B", "AC", 9) && !is_lost("B", "AC", 10), "a repeated restore");
         assert!(
             is_lost("", "ABC", 9) && !is_lost("", "ABC", 10),
             "the gateway missed a restore"

@@ -8,7 +8,7 @@ use portcullis_command::time;
 
 use crate::metrics::{label, write_metric};
 
-/// Counts since the start of the process.
+/// Counters and gauges since process start.
 #[derive(Default)]
 pub(super) struct Metrics {
     partners: BTreeMap<String, PartnerCounts>,
@@ -35,7 +35,7 @@ impl Metrics {
         }
     }
 
-    /// Counts a file by the `result` of its line in the gateway's output.
+    /// Increments the counter for `result`, as printed in the gateway's output.
     pub(super) fn count_file(&self, partner: &str, result: &str) {
         let Some(counts) = self.partners.get(partner) else {
             return;
@@ -49,7 +49,7 @@ impl Metrics {
         counter.update(|count| count + 1);
     }
 
-    /// Records the result of a pass over an inbox, and returns it.
+    /// Records the result of an inbox poll and returns it unchanged.
     pub(super) fn track_inbox(&self, partner: &str, result: Result<(), Failure>) -> Result<(), Failure> {
         if let Some(counts) = self.partners.get(partner) {
             counts.inbox_failing.set(result.is_err().into());
@@ -57,7 +57,7 @@ impl Metrics {
         result
     }
 
-    /// Records the result of bringing the outboxes up to date, and returns it.
+    /// Records the result of a status sync and returns it unchanged.
     pub(super) fn track_statuses(&self, result: Result<(), Failure>) -> Result<(), Failure> {
         self.statuses_failing.set(result.is_err());
         result.inspect(|()| self.last_sync_s.set(time::now() / 1000))

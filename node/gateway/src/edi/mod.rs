@@ -38,13 +38,13 @@ use self::statuses::Follower;
 use crate::fence::{self, Fence};
 use crate::state::{lock, repeat};
 
-/// Between two looks at an inbox or at the decision log.
+/// Interval between polls of each inbox and of the decision log.
 const POLL: Duration = Duration::from_millis(500);
-/// Between two deletions of expired copies.
+/// Interval between deletions of expired copies.
 const PRUNE: Duration = Duration::from_secs(3_600);
-/// Submissions and the stops of ended visits are remembered for 30 days, twice the default life of a backup.
+/// Retention of journal entries and of stop records for ended visits: 30 days, twice the default backup retention.
 const HISTORY_MS: u64 = 30 * 86_400_000;
-/// The directories for copies, in a partner's state directory.
+/// Subdirectories of a partner's state directory that hold archived copies.
 const PROCESSED: &str = "processed";
 const REJECTED: &str = "rejected";
 const FOLLOW: &str = "portcullis edi follow --partners FILE";
@@ -57,21 +57,22 @@ pub enum EdiCommand {
         /// Partner file (TOML): directories, addresses and code tables.
         #[arg(long, value_name = "FILE")]
         partners: PathBuf,
-        /// Make one pass and exit, as from cron.
+        /// Run once and exit, for example from cron.
         #[arg(long)]
         once: bool,
     },
 }
 
-/// What the loops share. They run on one thread, and none holds a borrow while it waits.
+/// State shared by the gateway's loops. They all run on one thread and never hold a `RefCell` borrow across an await.
 struct Gateway<'a> {
     fence: Fence,
     metrics: Metrics,
-    /// The cluster that has the stops of its predecessor. No file is submitted to another.
+    /// ID of the cluster that has been sent its predecessor's stopped containers. Files are submitted only to this
+    /// cluster.
     reported_to: RefCell<String>,
     settings: Settings,
     outboxes: Vec<RefCell<Outbox>>,
-    /// The inbox files that are known to lack their end.
+    /// Delivery IDs of inbox files known to be truncated.
     incomplete: RefCell<BTreeSet<String>>,
     output: RefCell<&'a mut Output>,
 }
@@ -109,7 +110,7 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         .iter()
         .any(|partner| !matches!(partner.statuses, Scope::None))
     {
-        // The gateway also starts while the cluster is unreachable.
+        // Best effort: the gateway must start even if the cluster is unreachable.
         let _ = timeout(Duration::from_secs(1), global.cluster()?.warn_if_observing()).await;
     }
     let work = async {
@@ -143,7 +144,7 @@ pub async fn follow(
     .await
 }
 
-/// For a write of the gateway itself.
+/// Returns a request context for a write that the gateway makes on its own behalf.
 fn context(purpose: &str) -> Option<v1::RequestContext> {
     Some(v1::RequestContext {
         source: "edi".to_owned(),
@@ -153,7 +154,7 @@ fn context(purpose: &str) -> Option<v1::RequestContext> {
 }
 
 impl Gateway<'_> {
-    /// Each inbox has a loop of its own, so that a large file delays neither other partners nor holds.
+    /// Runs continuously. Each inbox has its own loop, so that a large file delays neither other partners nor holds.
     async fn serve(&self) -> Result<(), Failure> {
         for outbox in &self.outboxes {
             outbox.borrow_mut().recover()?;
@@ -164,7 +165,7 @@ impl Gateway<'_> {
             .iter()
             .map(|partner| partner.name.as_str())
             .collect();
-        remark(format!("Exchanging files with {}. Ctrl-C stops.", names.join(", ")));
+        remark(format!("Exchanging files with {}. Press Ctrl-C to stop.", names.join(", ")));
         let inboxes = self.outboxes.iter().map(|outbox| {
             repeat(POLL, async move || {
                 let result = Box::pin(inbox::round(self, outbox)).await.map(drop);
@@ -177,7 +178,8 @@ impl Gateway<'_> {
         tokio::try_join!(try_join_all(inboxes), Box::pin(statuses), pruning).map(drop)
     }
 
-    /// Does all that it can, and returns the first failure.
+    /// Processes every inbox and syncs statuses once. Continues after failures where possible, and returns the first
+    /// failure.
     async fn once(&self) -> Result<(), Failure> {
         let (mut first, mut follower) = (self.prune().err(), Follower::default());
         Box::pin(follower.connect(self)).await?;
@@ -202,7 +204,7 @@ impl Gateway<'_> {
             .try_for_each(|outbox| inbox::prune(self, &outbox.borrow()))
     }
 
-    /// One line about one file. `more` has further fields for programs.
+    /// Prints a result line for one file and counts it. `extra_fields` are added to the JSON output.
     fn report(&self, partner: &str, file: &str, result: &str, detail: &str, more: Value) -> Result<(), Failure> {
         self.metrics.count_file(partner, result);
         let at_ms = time::now();

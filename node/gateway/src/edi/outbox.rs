@@ -1,7 +1,7 @@
-//! A partner's outbox, and the durable record of what was put into it.
+//! A partner's outbox, with a durable record of the statuses sent.
 //!
-//! Files are written to a staging directory, then the record is saved, then they are renamed into the outbox. So after a crash a
-//! recorded file that is still staged is exactly one that the partner has not seen.
+//! Sending has three steps: write the files to a staging directory, save the record, and rename the files into the
+//! outbox. After a crash, a recorded file is therefore undelivered if and only if it is still staged.
 
 use std::collections::BTreeMap;
 use std::fs::{self};
@@ -19,11 +19,11 @@ use super::partners::Partner;
 use super::stops::{Kind, Stops};
 use crate::state::{at, create_private, sync, write_durably};
 
-/// Inside the outbox, because only a rename within one file system is atomic.
+/// Located inside the outbox, because renames are atomic only within one file system.
 const STAGING: &str = ".staging";
 const RECORD: &str = "state.json";
 
-/// The last status that a partner was sent for a container.
+/// The last status sent to a partner for a container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Sent {
     pub(super) inspection: u64,
@@ -33,14 +33,13 @@ pub(super) struct Sent {
     pub(super) instruction: String,
 }
 
-/// New values for containers; none forgets one.
+/// Updates to the sent statuses, by container. `None` removes the entry.
 pub(super) type Changes = Vec<(String, Option<Sent>)>;
 
-/// A file to send.
 pub(super) struct Letter {
     pub(super) name: String,
     pub(super) bytes: Vec<u8>,
-    /// The statuses in it; none in an acknowledgement.
+    /// The status updates in this file. Empty for an acknowledgement.
     pub(super) changes: Changes,
 }
 
@@ -49,9 +48,9 @@ struct Record {
     /// The last interchange control reference.
     reference: u64,
     sent: BTreeMap<String, Sent>,
-    /// The inbox file that was acknowledged last, which a crash may have left in the inbox.
+    /// Delivery ID of the last acknowledged file, which a crash may have left in the inbox.
     answered: Option<String>,
-    /// The files of the last batch in order, each with what undoes its statuses.
+    /// The file names of the last batch, in order, each with the changes that roll back its statuses.
     staged: Vec<(String, Changes)>,
     #[serde(default)]
     stops: Stops,
@@ -59,17 +58,17 @@ struct Record {
 
 pub(super) struct Outbox {
     pub(super) partner: Partner,
-    /// The partner's directory in the state directory.
+    /// The partner's subdirectory of the state directory.
     pub(super) home: PathBuf,
-    /// The cluster that has all of the partner's files, or was told of their loss.
+    /// ID of the cluster for which all lost files have been resubmitted or reported.
     pub(super) resubmitted_to: String,
     record: Record,
-    /// The record in memory matches the files.
+    /// Whether the in-memory record matches the files on disk.
     recovered: bool,
 }
 
 impl Record {
-    /// Returns what undoes them.
+    /// Applies `changes` and returns the inverse changes.
     fn apply(&mut self, changes: Changes) -> Changes {
         let apply = |(container, sent): (String, Option<Sent>)| {
             let before = match sent {
@@ -93,8 +92,8 @@ impl Outbox {
         }
     }
 
-    /// Loads the record at the start and after a failure. Staged acknowledgements are sent. Staged statuses are dropped, since a
-    /// release may have been revoked meanwhile; the next comparison with the cluster sends what holds now.
+    /// Loads the record at startup and after a failure. Delivers staged acknowledgements but discards staged statuses,
+    /// since a release may have been revoked in the meantime. The next sync sends the current statuses.
     pub(super) fn recover(&mut self) -> Result<(), Failure> {
         if self.recovered {
             return Ok(());
@@ -139,12 +138,12 @@ impl Outbox {
         &self.record.stops
     }
 
-    /// Takes effect with the next [`send`](Self::send).
+    /// Replaces the stop records. The next [`send`](Self::send) persists them.
     pub(super) fn set_stops(&mut self, stops: Stops) {
         self.record.stops = stops;
     }
 
-    /// Binds the record to a cluster. The stops of another cluster become unreported.
+    /// Binds the record to `cluster`. Stops from a previous cluster are marked unreported if the new log may lack them.
     pub(super) fn follow(&mut self, cluster: &v1::GetRecoveryResponse) -> Result<(), Failure> {
         self.recover()?;
         let Record {
@@ -156,7 +155,8 @@ impl Outbox {
         if !stops.cluster.is_empty() {
             stops.carry_over(cluster);
         } else if *reference > 0 && (cluster.frozen || *reference < cluster.restored_at_ms) {
-            // A record from before 0.5.0 has only codes, and its last reference is the time of its last file.
+            // Records from before 0.5.0 store only status codes. Their `reference` is the timestamp of the last file
+            // sent.
             for (container, sent) in sent {
                 let is = |status| self.partner.codes.code(status).to_string() == sent.code;
                 if is(Status::Detained) {
@@ -184,7 +184,8 @@ impl Outbox {
         self.record.answered.as_deref() == Some(file)
     }
 
-    /// A file with the next reference. References follow the clock, so that they do not repeat even if the record is lost.
+    /// Builds a file with the next interchange reference. References are time-based, so they stay unique even if the
+    /// record is lost.
     pub(super) fn letter(
         &mut self,
         message_type: &str,
@@ -208,7 +209,8 @@ impl Outbox {
         }
     }
 
-    /// Sends files in order. `unsent` are changes that need no message, and `answered` the inbox file that is acknowledged.
+    /// Sends `outgoing` in order. `silent_changes` are recorded without a message. `acknowledged` is the delivery ID of
+    /// the inbox file being acknowledged.
     pub(super) fn send(
         &mut self,
         letters: Vec<Letter>,

@@ -1,4 +1,4 @@
-//! The partner file: who exchanges files with this port, through which directories, and in which dialect.
+//! Parses and validates the partner file, which configures each partner's directories, addresses and EDIFACT dialect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -18,14 +18,14 @@ use crate::state::at;
 const MAPPING_BYTES_MAX: usize = 64 << 10;
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// A partner file, checked.
+/// A validated partner file.
 #[derive(Debug)]
 pub(super) struct Settings {
     pub(super) state_dir: PathBuf,
     pub(super) metrics: Option<SocketAddr>,
     /// A file is read once it has not changed for this long.
     pub(super) settle: Duration,
-    /// A file without its end is rejected once it has not changed for this long.
+    /// A truncated file is rejected once it has not changed for this long.
     pub(super) incomplete: Duration,
     pub(super) keep_processed: Duration,
     pub(super) keep_rejected: Duration,
@@ -35,24 +35,24 @@ pub(super) struct Settings {
 #[derive(Debug, Clone)]
 pub(super) struct Partner {
     pub(super) name: String,
-    /// The source of its announcements.
+    /// The source ID under which the partner's documents are submitted.
     pub(super) source: String,
-    /// This port's address in interchanges with it.
+    /// This port's address in interchanges with the partner.
     pub(super) ours: Address,
-    /// Further ids under which files are addressed to this port.
+    /// Additional recipient IDs that identify this port.
     pub(super) other_ids: Vec<String>,
     pub(super) address: Address,
     pub(super) other_senders: Vec<String>,
     pub(super) terminal: String,
     pub(super) inbox: Option<PathBuf>,
     pub(super) outbox: PathBuf,
-    /// It has no outbox of its own, gets no EDIFACT, and finds answers as text in its inbox.
+    /// Set if no outbox is configured. The partner then receives text receipts in its inbox instead of EDIFACT.
     pub(super) text_answers: bool,
     column_mapping: Arc<[u8]>,
-    /// Each with the content of its file.
+    /// Each parsed layout with its raw file content.
     layouts: Arc<[(Layout, Vec<u8>)]>,
     pub(super) statuses: Scope,
-    /// Its statuses also say where each container has to go.
+    /// Whether status messages include instructions on where each container must go.
     pub(super) instructions: bool,
     pub(super) contrl: bool,
     pub(super) aperak: bool,
@@ -64,7 +64,7 @@ pub(super) struct Partner {
 }
 
 impl Partner {
-    /// The column mapping or layout to submit with a file; empty if none applies.
+    /// Returns the column mapping or layout to submit with a file, or an empty slice if none applies.
     pub(super) fn mapping_for(&self, content: &[u8]) -> &[u8] {
         match Format::of(content, &[]) {
             Format::Edifact => &[],
@@ -77,13 +77,13 @@ impl Partner {
     }
 }
 
-/// The containers whose holds and releases a partner gets.
+/// Selects the containers for which a partner receives holds and releases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Scope {
-    /// All at its terminal.
+    /// All containers at the partner's terminal.
     Terminal,
-    /// Those that its own files announced.
+    /// Only containers announced in the partner's own files.
     Announced,
     None,
 }
@@ -145,7 +145,7 @@ impl Settings {
             .map_err(|why| files::failure(file, why).next("correct the partner file; see docs/reference/edifact.md"))
     }
 
-    /// Relative paths start at `base`.
+    /// Parses a partner file, resolving relative paths against `base`.
     pub(super) fn parse(text: &str, base: &Path) -> Result<Self, String> {
         let file: WrittenFile = toml::from_str(text).map_err(|error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
@@ -166,7 +166,7 @@ impl Settings {
             );
         }
         if partners.is_empty() {
-            return Err("partners: there is none".to_owned());
+            return Err("partners: at least one partner is required".to_owned());
         }
         let mut directories = BTreeSet::from([&state_dir]);
         for directory in partners
@@ -204,7 +204,7 @@ fn read_mapping(key: &str, path: &Path) -> Result<Vec<u8>, String> {
 }
 
 impl WrittenPartner {
-    /// Refuses keys that would have no effect without an outbox.
+    /// Returns the status scope. Rejects keys that would have no effect without an outbox.
     fn check_outbound(&self) -> Result<Scope, String> {
         if self.outbox.is_some() {
             return self
@@ -242,7 +242,7 @@ impl WrittenPartner {
             .bytes()
             .all(|c| c.is_ascii_alphanumeric() || matches!(c, b'-' | b'_'));
         if name.is_empty() || !is_plain || SourceId::new(&source).is_err() {
-            return Err("a name has 1 to 60 letters, digits, dashes and underscores".to_owned());
+            return Err("the name must have 1 to 60 letters, digits, dashes and underscores".to_owned());
         }
         TerminalId::new(&self.terminal).map_err(|error| format!("terminal: {error}"))?;
         let (statuses, has_outbox) = (self.check_outbound()?, self.outbox.is_some());
@@ -306,7 +306,7 @@ impl WrittenPartner {
             return Err("without an inbox, statuses must be \"terminal\"; otherwise nothing is exchanged".to_owned());
         }
         if self.instructions && statuses == Scope::None {
-            return Err("instructions: they are part of the statuses; set statuses, or remove this key".to_owned());
+            return Err("instructions: sent only with statuses; set statuses, or remove this key".to_owned());
         }
         Ok(Partner {
             name: name.to_owned(),
@@ -321,7 +321,7 @@ impl WrittenPartner {
             other_senders: self.other_senders,
             terminal: self.terminal,
             inbox: self.inbox.map(|inbox| base.join(inbox)),
-            // The record of answered files needs a staging directory, even if nothing is ever sent.
+            // Recording acknowledged files requires a staging directory, even if nothing is ever sent.
             outbox: self
                 .outbox
                 .map_or_else(|| state_dir.join(name).join("outbox"), |outbox| base.join(outbox)),

@@ -1,4 +1,4 @@
-//! After a change of cluster: tells the new one which containers the former one had stopped.
+//! After a restore or failover, reports the containers that the former cluster had stopped to the new cluster.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,22 +14,23 @@ use super::stops::Kind;
 use super::{Gateway, context};
 use crate::fence::Site;
 
-/// The API's limit for one request.
+/// Matches the API's limit.
 const CONTAINERS_MAX: usize = 1_000;
-/// So many container numbers fit into the text of an entry.
+/// The number of container numbers that fit in the text of a recovery entry.
 const NAMED_MAX: usize = 8;
 
-/// What this process has reported to the current cluster.
+/// Tracks this process's reports to the current cluster.
 #[derive(Default)]
 pub(super) struct Reporter {
     cluster: String,
-    /// The terminals whose report is over.
+    /// Terminals whose reporting is finished.
     finished: BTreeSet<String>,
-    /// The partners and containers whose report was rejected. A retry could raise a security alarm.
+    /// `(partner, container)` pairs that the cluster rejected. They are not retried, since that could raise a security
+    /// alarm.
     rejected: BTreeSet<(String, String)>,
 }
 
-/// Returns why the cluster rejects the report, if a retry would not help.
+/// Sends a report. Returns `Ok(Some(reason))` for a permanent rejection, and an error for a retryable failure.
 pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Result<Option<String>, Failure> {
     let context = context("recovery");
     let request = v1::ReportStoppedRequest { context, ..request };
@@ -44,7 +45,7 @@ pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Resu
 }
 
 impl Reporter {
-    /// Reports all stops but those for scans, and then lets the inboxes go on.
+    /// Reports all stops except scan selections, and then unblocks inbox processing.
     pub(super) async fn report_all(
         &mut self,
         gateway: &Gateway<'_>,
@@ -57,11 +58,11 @@ impl Reporter {
                 ..Self::default()
             };
         }
-        // For each terminal, whether a record reaches back to the former cluster.
+        // Maps each terminal to whether any of its records covers the former cluster.
         let (mut terminals, mut failed) = (BTreeMap::new(), BTreeSet::new());
         for outbox in &gateway.outboxes {
             let terminal = outbox.borrow().partner.terminal.clone();
-            // One partner's full disk does not keep the others waiting. Sending its statuses reports the failure.
+            // One partner's full disk must not block the others. The status sync reports this failure later.
             if outbox.borrow_mut().follow(recovery).is_err() {
                 failed.insert(terminal);
                 continue;
@@ -84,7 +85,7 @@ impl Reporter {
         Ok(())
     }
 
-    /// Reports a partner's unreported stops that are due. Returns whether the cluster took any.
+    /// Reports a partner's unreported stops that match `is_due`. Returns whether the cluster accepted any.
     pub(super) async fn report(
         &mut self,
         gateway: &Gateway<'_>,
@@ -132,7 +133,8 @@ impl Reporter {
     }
 }
 
-/// One entry for all lost selections for a scan, since a hold on each would stop ordinary cargo. Empty if there are none.
+/// Returns a single notice for all lost scan selections, or an empty string if there are none. Holding each container
+/// would stop ordinary cargo.
 fn lost_scans(gateway: &Gateway<'_>, terminal: &str) -> String {
     let mut containers = BTreeSet::new();
     let outboxes = gateway.outboxes.iter().map(RefCell::borrow);
@@ -149,7 +151,8 @@ fn lost_scans(gateway: &Gateway<'_>, terminal: &str) -> String {
     }
 }
 
-/// Tells the cluster that a terminal's report is complete. An empty report from a new state directory would mislead officers.
+/// Marks a terminal's report as complete. Only warns if the state directory is new, because an empty report would
+/// mislead officers.
 async fn finish(gateway: &Gateway<'_>, site: &Site, terminal: &str, knows_former: bool) -> Result<(), Failure> {
     let request = v1::ReportStoppedRequest {
         terminal: terminal.to_owned(),

@@ -1,7 +1,8 @@
-//! Holds and releases: compares the status of containers with what each partner was last sent, and sends the difference.
+//! Syncs holds and releases: compares each container's status with the last status sent to each partner, and sends the
+//! changes.
 //!
-//! Events only say which containers to look at. The status always comes from a linearizable read, so neither a lagging node nor
-//! a backlog after a restart can produce a release that a hold has revoked.
+//! Events only identify which containers to re-read. The status always comes from a linearizable read, so neither a
+//! lagging node nor a backlog after a restart can produce a release that a hold has revoked.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,12 +33,12 @@ use super::stops::{Kind, Moment, Seen, Stops, required_sensors};
 use super::{Gateway, context};
 use crate::fence::Site;
 
-/// Beyond so many new log entries, listing all open inspections is cheaper than following them.
+/// Above this number of new log entries, listing all open inspections is cheaper than replaying events.
 const BACKLOG_MAX: u64 = 5_000;
-/// The same for so many changed containers.
+/// Above this number of changed containers, listing all open inspections is cheaper than reading each one.
 const READS_MAX: usize = 500;
 const CONCURRENT_READS: usize = 8;
-/// Detained containers are read again this often while the log grows.
+/// Interval between re-reads of detained containers while the log is growing.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Events that change the status, the instruction or the terminal without setting `may_leave`.
 const ALSO_RELEVANT: [&str; 15] = [
@@ -58,31 +59,32 @@ const ALSO_RELEVANT: [&str; 15] = [
     "routing_changed",
 ];
 
-/// The latest inspection of containers; none for one that the cluster does not know, as after a restore.
+/// Maps each container to its latest inspection, or to `None` if it is unknown to the cluster, for example after a
+/// restore.
 type Latest = BTreeMap<String, Option<v1::Inspection>>;
 
-/// How far the decision log is reflected in the outboxes.
+/// Follows the decision log and updates the outboxes.
 #[derive(Default)]
 pub(super) struct Follower {
-    /// The cluster id and log size; none if everything has to be compared.
+    /// The cluster ID and log size reflected in the outboxes. `None` forces a full comparison.
     position: Option<(String, u64)>,
-    /// Whether the cluster was frozen in the last round.
+    /// Whether the cluster was frozen during the last sync.
     frozen: bool,
     reporter: Reporter,
-    /// When the detained containers were last read, and the log size then.
+    /// The time and log size at which detained containers were last re-read.
     rechecked: Option<(Instant, u64)>,
-    /// The endpoint that serves the events.
+    /// Index of the endpoint to stream events from.
     node: usize,
-    /// The terminals for which the gateway may not confirm deliveries. Asking again would raise a security alarm.
+    /// Terminals for which delivery confirmation was denied. Retrying would raise a security alarm.
     denied: BTreeSet<String>,
     /// The containers with a radiation alarm.
     alarmed: BTreeSet<String>,
-    /// Those whose alarm began or ended in the last round. The next one reads them again.
+    /// Containers whose alarm was raised or cleared in the last sync. The next sync re-reads them.
     alarm_changed: BTreeSet<String>,
 }
 
 impl Follower {
-    /// The current cluster, once it has the stops of its predecessor.
+    /// Returns the current cluster after reporting its predecessor's stops to it.
     pub(super) async fn connect(
         &mut self,
         gateway: &Gateway<'_>,
@@ -95,7 +97,7 @@ impl Follower {
 
     /// Sends every status that has changed.
     pub(super) async fn round(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
-        // After any failure the next round compares everything, and so it does at the end of a freeze.
+        // Taking the position forces a full comparison after any failure. A change in the frozen state forces one too.
         let position = self.position.take();
         let (site, recovery) = Box::pin(self.connect(gateway)).await?;
         let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
@@ -144,13 +146,14 @@ impl Follower {
         });
         match reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await {
             Ok(read) => latest.extend(read),
-            // A restored node indexes its closed inspections for many minutes. The open ones do not wait for that.
+            // A restored node takes many minutes to index closed inspections. Do not delay the open inspections for
+            // that.
             Err(error) if error.reason.as_deref() == Some("INDEX_NOT_READY") && !latest.is_empty() => {
                 failure = Some(error)
             }
             Err(error) => return Err(error),
         }
-        // After the inspections, so that no scan is seen without its alarm.
+        // Read alarms after inspections, so that a scan result is never processed without its alarm.
         if has_grown || !latest.is_empty() {
             let alarmed = radiation_alarms(cluster).await?;
             self.alarm_changed = &alarmed ^ &self.alarmed;
@@ -161,7 +164,7 @@ impl Follower {
         } else {
             site.log_size().await?
         };
-        // A successor may have appeared during the reads.
+        // A successor cluster may have appeared during the reads.
         if gateway.fence.site()?.id != site.id {
             return Ok(());
         }
@@ -170,7 +173,7 @@ impl Follower {
             log_size,
             frozen: recovery.frozen,
         };
-        // One partner's full disk does not keep holds from the others.
+        // One partner's full disk must not block holds to the others.
         let (mut delivered, mut withheld) = (BTreeMap::new(), Vec::new());
         for cell in outboxes {
             let mut outbox = cell.borrow_mut();
@@ -178,7 +181,7 @@ impl Follower {
                 let differences = differences(&outbox, &latest, &self.alarmed, at);
                 send(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
             });
-            // A partner that hears only of its own announcements does not stand for the terminal.
+            // Only partners that receive all of a terminal's statuses count towards its delivery confirmation.
             if outbox.partner.statuses == Scope::Terminal {
                 *delivered.entry(outbox.partner.terminal.clone()).or_insert(true) &= sent.is_ok();
             }
@@ -199,7 +202,8 @@ impl Follower {
         Ok(())
     }
 
-    /// The containers that are no longer detained. Terminal systems get no event for a hold that ends without a release.
+    /// Returns the containers that are no longer detained. This needs polling, because terminal systems get no event
+    /// when a hold ends without a release.
     async fn lifted(
         &mut self,
         cluster: &Cluster,
@@ -228,7 +232,7 @@ impl Follower {
         Ok(lifted.into_iter().flatten().collect())
     }
 
-    /// Tells the cluster how much of the log a terminal's outboxes reflect.
+    /// Confirms to the cluster that a terminal's outboxes reflect the log up to `log_size`.
     async fn confirm(&mut self, cluster: &Cluster, terminal: String, log_size: u64) -> Result<(), Failure> {
         if self.denied.contains(&terminal) {
             return Ok(());
@@ -265,7 +269,7 @@ pub(super) async fn inspection(cluster: &Cluster, target: Target) -> Result<Opti
     }
 }
 
-/// The containers whose radiation alarm stands, shelved or not.
+/// Returns the containers with a raised radiation alarm, including shelved alarms.
 async fn radiation_alarms(cluster: &Cluster) -> Result<BTreeSet<String>, Failure> {
     let request = v1::ListAlarmsRequest {
         consistency: v1::Consistency::Lease.into(),
@@ -298,7 +302,7 @@ async fn open_inspections(cluster: &Cluster) -> Result<Latest, Failure> {
     }
 }
 
-/// The containers whose status the log entries `from..to` may have changed.
+/// Returns the containers whose status may have been changed by log entries `from..to`.
 async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64) -> Result<BTreeSet<String>, Failure> {
     let (mut containers, mut unnamed) = (BTreeSet::new(), BTreeSet::new());
     if from == to {
@@ -346,7 +350,8 @@ async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64
     Ok(containers)
 }
 
-/// It depends only on what terminal systems may know, whatever role the gateway has.
+/// Maps an inspection to its EDI status. Uses only fields visible to terminal systems, regardless of the gateway's
+/// role.
 fn status_of(inspection: &v1::Inspection) -> Status {
     let seized = inspection
         .adjudications
@@ -357,7 +362,7 @@ fn status_of(inspection: &v1::Inspection) -> Status {
     match (inspection.stage(), inspection.channel()) {
         (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
         (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
-        // No exit has followed its release, so the terminal could apply its release to the next load.
+        // No exit followed the release. Withdraw it, or the terminal could apply it to the container's next load.
         (Stage::Departed, _) if superseded && !seized && !inspection.on_hold => Status::Withdrawn,
         (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
         (Stage::Seized | Stage::Departed, _) => Status::Detained,
@@ -374,9 +379,9 @@ fn status_of(inspection: &v1::Inspection) -> Status {
     }
 }
 
-/// How a partner's record differs from the cluster.
+/// The differences between a partner's record and the cluster's state.
 struct Differences {
-    /// The reports that the partner lacks, each with its new record.
+    /// The status reports to send, each with the new value to record.
     reports: Vec<(StatusReport, Option<Sent>)>,
     /// The records to drop without a message.
     unsent: Changes,
@@ -400,7 +405,8 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             Scope::None => false,
         };
         let is_open = |one: &v1::Inspection| !matches!(one.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
-        // Who was told about a visit hears how it ends. A terminal hears no more of a container that has moved to another.
+        // A partner that received a status for a visit also receives its final status. The exception is a terminal
+        // whose container has moved to another terminal.
         let concerns = |one: &&v1::Inspection| {
             let known = before.is_some_and(|sent| sent.inspection == one.number);
             let follows = known && (partner.statuses != Scope::Terminal || is_theirs(one));
@@ -408,11 +414,11 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
         };
         let (number, status, open) = match (inspection.as_ref().filter(concerns), before) {
             (Some(one), _) => (one.number, status_of(one), is_open(one)),
-            // The visit that the partner knows is over, and no release of it may stand.
+            // The visit last reported to the partner has ended, so revoke any release.
             (None, Some(sent)) => (sent.inspection, Status::Withdrawn, false),
             (None, None) => continue,
         };
-        // Only an officer's release outranks a radiation alarm.
+        // Only an officer's release overrides a radiation alarm.
         let is_ruled =
             status == Status::Released && inspection.as_ref().is_some_and(|one| !one.adjudications.is_empty());
         let release = partner.codes.code(Status::Released);
@@ -441,7 +447,8 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             .as_ref()
             .filter(|_| partner.instructions && open)
             .and_then(|one| one.instruction);
-        // The status can be stricter than the cluster's, and the two must not contradict each other.
+        // The status can be stricter than the cluster's instruction. Drop a "leave" instruction that would contradict
+        // it.
         let instruction =
             instruction.filter(|one| one.action() != v1::instruction::Action::Leave || status == Status::Released);
         let now = Sent {
@@ -472,14 +479,15 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
     }
 }
 
-/// A terminal must not block a container only because a scanner has seen it, and cannot block one without a number.
+/// Returns whether the container is known only from a scan and should not be reported. A terminal must not block a
+/// container merely because it was scanned, and cannot block a container that has no number.
 fn is_only_scanned(inspection: &v1::Inspection) -> bool {
     let has = |code: FindingCode| inspection.findings.iter().any(|one| one.code == code.as_str());
     let waits = matches!(inspection.stage(), Stage::Announced | Stage::Profiled);
     has(FindingCode::Unannounced) && (waits || has(FindingCode::EquipmentIdShape))
 }
 
-/// Returns the containers whose release is withheld.
+/// Sends the status changes and returns the containers whose release is withheld.
 fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) -> Result<BTreeSet<String>, Failure> {
     let Differences {
         reports,
@@ -537,7 +545,7 @@ mod tests {
         }
     }
 
-    /// The code that is sent, if any, when the container is seen in each of these states.
+    /// Steps the container through `states` and returns the code sent for each, or an empty string if nothing is sent.
     fn codes(scope: Scope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
         let base = tempfile::tempdir().unwrap();
         let mut outbox = started(base.path());

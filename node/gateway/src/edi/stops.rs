@@ -1,4 +1,5 @@
-//! The containers that a partner was last told to stop. They outlive the cluster that stopped them.
+//! Tracks stops: containers whose last status instructed a partner to block them. The gateway persists stops so that
+//! they survive the loss of the cluster that issued them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::HISTORY_MS;
 use crate::fence::kept_entries;
 
-/// Ordered by strictness.
+/// The reason for a stop, ordered from least to most strict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Kind {
-    /// Selected for a scan. The next cluster usually selects it again, so it is reported only if that one would release it.
+    /// Selected for a scan. A successor cluster usually selects the container again, so this stop is reported only if
+    /// the successor would release it.
     Scan,
     /// Under review, or due for an examination.
     Review,
@@ -24,15 +26,16 @@ pub(super) enum Kind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Stop {
     kind: Kind,
-    /// It is a former cluster's, and the current one does not know of it. No release is sent meanwhile.
+    /// The stop came from a former cluster and has not been reported to the current cluster. No release is sent while
+    /// this is set.
     unreported: bool,
-    /// Since when the container has no open visit.
+    /// When the container was first observed without an open visit.
     absent_since_ms: Option<u64>,
-    /// The current cluster's log has the stop at this size; none if it was not seen there.
+    /// A log size at which the current cluster had this stop. `None` if it has not been observed in this cluster.
     log_size: Option<u64>,
-    /// The sensors that its scan requires.
+    /// The sensors required for the container's scan.
     sensors: BTreeSet<String>,
-    /// It is due for an examination, so a recovery must not take it for a container that only awaited an analyst.
+    /// The container is due for an examination, so recovery must not treat it as merely awaiting an image analyst.
     #[serde(default)]
     examination: bool,
 }
@@ -55,17 +58,17 @@ pub(super) fn required_sensors(inspection: &v1::Inspection) -> BTreeSet<String> 
     built_in.chain(inspection.required_sensor_kinds.clone()).collect()
 }
 
-/// What the current cluster says about a container.
+/// A container's state in the current cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Seen {
     Stopped(Kind),
-    /// For its documents or its selection.
+    /// Waiting for documents or for selection.
     Waiting,
-    /// Released, or kept only by the freeze.
+    /// Released, or blocked only because the cluster is frozen.
     Cleared {
         scanned: bool,
     },
-    /// Its visit is over for this partner.
+    /// The visit has ended for this partner.
     Ended {
         detained: bool,
     },
@@ -74,20 +77,20 @@ pub(super) enum Seen {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Stops {
-    /// The current cluster; empty in a new record, and in one from before 0.5.0.
+    /// The current cluster's ID. Empty in new records and in records from before 0.5.0.
     pub(super) cluster: String,
-    /// The record reaches back before the current cluster, so that a report from it is complete.
+    /// Whether this record predates the current cluster, which makes a report based on it complete.
     pub(super) knows_former: bool,
     containers: BTreeMap<String, Stop>,
 }
 
 impl Stops {
-    /// Adds a stop of which only the kind is known.
+    /// Adds a stop with no details other than its kind.
     pub(super) fn insert(&mut self, container: &str, kind: Kind) {
         self.containers.insert(container.to_owned(), Stop::new(kind));
     }
 
-    /// Carries the stops over to another cluster. Those that its log may lack become unreported.
+    /// Carries the stops over to a successor cluster. Stops that may be missing from its log are marked unreported.
     pub(super) fn carry_over(&mut self, to: &v1::GetRecoveryResponse) {
         let kept = kept_entries(to, &self.cluster);
         for stop in self.containers.values_mut() {
@@ -103,14 +106,14 @@ impl Stops {
         unreported.map(|(container, stop)| (container, stop.kind))
     }
 
-    /// The containers that are on hold or seized in an open visit.
+    /// Returns the containers that are on hold or seized in an open visit.
     pub(super) fn detained(&self) -> impl Iterator<Item = &String> {
         self.containers.iter().filter_map(|(container, stop)| {
             (stop.kind == Kind::Detained && stop.absent_since_ms.is_none()).then_some(container)
         })
     }
 
-    /// Marks the stop that was just observed as one for an examination.
+    /// Marks the container's stop as requiring an examination. Call this after `observe`.
     pub(super) fn mark_examination(&mut self, container: &str) {
         if let Some(stop) = self.containers.get_mut(container) {
             stop.examination = true;
@@ -127,7 +130,8 @@ impl Stops {
         }
     }
 
-    /// Records a container's state. Returns whether the partner may be told; if not, its last stop stands.
+    /// Records a container's state and returns whether it may be sent to the partner. If not, the previous stop remains
+    /// in force.
     pub(super) fn observe(&mut self, container: &str, seen: Seen, sensors: BTreeSet<String>, at: Moment) -> bool {
         let kind = match seen {
             Seen::Stopped(kind) => Some(kind),
@@ -159,7 +163,7 @@ impl Stops {
             None if is_absent => {}
             None => drop(self.containers.remove(container)),
         }
-        // A restore can bring the visit back as it was before its stop.
+        // Retain the stop after the visit ends, because a restore can roll the visit back to before the stop.
         if let Some(stop) = self.containers.get_mut(container).filter(|_| is_absent) {
             stop.absent_since_ms.get_or_insert(at.now_ms);
         }
@@ -173,17 +177,17 @@ impl Stops {
     }
 }
 
-/// When containers were read.
+/// The time and cluster state at which containers were read.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Moment {
     pub(super) now_ms: u64,
-    /// From after the reads.
+    /// The log size, fetched after the reads.
     pub(super) log_size: u64,
     pub(super) frozen: bool,
 }
 
 impl Seen {
-    /// For a visit with this status. `open` is whether it goes on for the partner.
+    /// Classifies a visit with the given `status`. `open` is whether the visit is still open for the partner.
     pub(super) fn of(inspection: &v1::Inspection, status: Status, open: bool) -> Self {
         let cleared = Self::Cleared {
             scanned: inspection.passes > 0 || !inspection.required_sensors.is_empty(),
@@ -217,7 +221,7 @@ mod tests {
         }
     }
 
-    /// After these states at log sizes 10, 20, ..., and a restore of `kept` entries.
+    /// Observes `states` at log sizes 10, 20, ..., and then simulates a restore of `restored_size` log entries.
     fn restored(states: &[Seen], kept: u64) -> Stops {
         let mut stops = Stops {
             cluster: "A".to_owned(),

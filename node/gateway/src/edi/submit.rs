@@ -1,4 +1,4 @@
-//! Submits a partner's files, and submits again or names those that a restore has lost.
+//! Submits a partner's files. After a cluster restore, resubmits lost files or reports them as lost.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,16 +20,16 @@ use super::{Gateway, POLL, PROCESSED, REJECTED, folder, recovery};
 use crate::fence::Site;
 use crate::state::{read_if_present, replace};
 
-/// A submission gets one second more than `--timeout` for so many bytes.
+/// Extends `--timeout` for large files: one extra second per this many bytes.
 const BYTES_PER_SECOND: u64 = 20_000;
-/// The lost departures of a partner wait this long in all for the selection of their containers.
+/// Total time per partner to wait for containers to pass selection before resubmitting their departures.
 const SELECTION_WAIT: Duration = Duration::from_secs(30);
 
-/// What the cluster made of a file.
+/// The cluster's response to a submitted file.
 pub(super) enum Submitted {
     Read(Box<v1::SubmitDocumentResponse>),
     Refused(String),
-    /// The file does not fit its mapping. The cluster may have raised no alarm.
+    /// The file does not match its column mapping or layout. The cluster may not have raised an alarm.
     Unsuitable(String),
 }
 
@@ -51,7 +51,7 @@ pub(super) async fn submit(
         ..Default::default()
     };
     let timeout = site.cluster.timeout() + Duration::from_secs(bytes.len() as u64 / BYTES_PER_SECOND);
-    // On a connection of its own, so that a large file does not delay holds.
+    // Use a dedicated connection, so that a large file does not delay holds.
     let upload = Site::new(&site.id, &site.cluster.addresses(), timeout)?;
     match upload.cluster.ask(&request).await {
         Ok(response) => Ok(Submitted::Read(Box::new(response))),
@@ -66,7 +66,7 @@ pub(super) async fn submit(
     }
 }
 
-/// Submits the lost files that have a copy, in their order, and names the others. It is idempotent.
+/// Resubmits lost files from their archived copies in the original order, and reports those without a copy. Idempotent.
 pub(super) async fn resubmit_lost(
     gateway: &Gateway<'_>,
     site: &Site,
@@ -95,7 +95,7 @@ pub(super) async fn resubmit_lost(
     journal::write(home, &all)
 }
 
-/// Returns the summary of its results; none if there is no usable copy.
+/// Resubmits one file and returns a summary of the results, or `None` if there is no usable copy.
 async fn resubmit(
     site: &Site,
     partner: &Partner,
@@ -107,7 +107,7 @@ async fn resubmit(
     let Some(bytes) = copy(PROCESSED)?.or(copy(REJECTED)?) else {
         return Ok(None);
     };
-    // A gate-out right behind its manifest would count as an exit without a release.
+    // Wait for selection, or a gate-out replayed right after its manifest would count as an exit without a release.
     let deadline = Instant::now() + *wait;
     for container in &lost.departed {
         while Instant::now() < deadline && awaits_selection(site, container).await? {
@@ -127,7 +127,7 @@ async fn awaits_selection(site: &Site, container: &str) -> Result<bool, Failure>
     Ok(found.is_none_or(|one| matches!(one.stage(), Stage::Announced | Stage::Profiled)))
 }
 
-/// In the output, in a file to pass on to the partner, and in the cluster's recovery list.
+/// Reports lost files in the gateway's output, in a text file for the partner, and in the cluster's recovery list.
 async fn name_lost(
     gateway: &Gateway<'_>,
     site: &Site,

@@ -1,5 +1,7 @@
-//! A CSV file has no end mark, so a stalled transfer looks complete. Instead of being removed, a file that was taken is renamed
-//! to a hidden name with its length. Its writer can go on, and it then returns to the inbox.
+//! Handles CSV files that keep growing after they were submitted.
+//!
+//! CSV has no end marker, so a stalled transfer looks complete. A consumed file is therefore not deleted, but renamed
+//! to a hidden name that records its length. If the transfer resumes, the file is moved back into the inbox.
 
 use std::fs;
 use std::path::Path;
@@ -11,16 +13,16 @@ use super::inbox::age;
 use crate::state::at;
 
 const PREFIX: &str = ".taken-";
-/// Far longer than a stalled connection lasts.
+/// How long hidden files are retained. Much longer than a stalled connection can last.
 pub(super) const KEEP: Duration = Duration::from_secs(86_400);
 
-/// Hides a file of which `length` bytes were read. If it grows, it returns as `name`, which must be unique.
+/// Hides a file after `length` bytes were read. If the file grows, it is restored as `name`, which must be unique.
 pub(super) fn hide(path: &Path, length: u64, name: &str) -> Result<(), Failure> {
     let hidden = path.with_file_name(format!("{PREFIX}{length}-{name}"));
     at(path, "rename the file", fs::rename(path, hidden))
 }
 
-/// Returns the hidden files that have grown to the inbox, and removes those that have not changed for `keep`.
+/// Restores hidden files that have grown, and deletes those that have not changed for `retention`.
 pub(super) fn review(inbox: &Path, keep: Duration) -> Result<(), Failure> {
     for entry in at(inbox, "list the directory", fs::read_dir(inbox))?.flatten() {
         let (path, hidden) = (entry.path(), entry.file_name());

@@ -1,4 +1,4 @@
-//! Decides which of the files that a poll found are new, rather than known, moved, or older than the gateway's first start.
+//! Classifies the files found by a poll as new, already known, moved, or older than the gateway's first start.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, UNIX_EPOCH};
@@ -11,7 +11,7 @@ use super::journal::Journal;
 use super::listing::{Entry, Listing};
 use super::settings::Scanner;
 
-/// Enters the moved and the old files in the journal. Returns the new files, and the number of old ones.
+/// Records moved and old files in the journal. Returns the new files and the number of old files skipped.
 pub(super) fn classify<'a>(
     changes: &Changes,
     listing: &'a Listing,
@@ -33,12 +33,12 @@ pub(super) fn classify<'a>(
     let (since_ms, is_complete) = (journal.since_ms, journal.has_listed(scanner));
     let (mut new, mut old, mut moved) = (Vec::new(), Vec::new(), Vec::new());
     for (entry, arrived_ms) in unknown {
-        // Once the journal has the whole archive, an early time may just be a slow clock, unless the file came inside an old
-        // directory whose move shows that the clock is right.
+        // Once the journal covers the whole archive, an old timestamp may just mean a slow clock. Trust it only if the
+        // file arrived in an old directory whose recent move shows that the clock is correct.
         let trusts_time =
             !is_complete || (arrived_ms.is_some_and(|at| at >= since_ms) && is_in_old_directory(entry, since_ms));
         match journal.progress_by_alias(entry) {
-            // A device without a clock gives every file the same early time.
+            // A device without a clock gives every file the same old timestamp, so an alias match proves nothing.
             Some(1..) if entry.has_coarse_time() && entry.modified_ms < since_ms => new.push(entry),
             Some(progress) => moved.push((entry, progress)),
             None if trusts_time && entry.changed_ms.max(entry.written_ms) < since_ms => old.push((entry, 0)),
@@ -51,7 +51,8 @@ pub(super) fn classify<'a>(
     Ok((new, at_start + old.len()))
 }
 
-/// Moving a directory keeps its modification time, but writing a file into it does not.
+/// Returns whether the parent directory's mtime predates `since_ms`. Moving a directory preserves its mtime, but
+/// creating a file in it does not.
 fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
     let modified = entry
         .path
@@ -60,7 +61,8 @@ fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
     modified.is_some_and(|at| at < UNIX_EPOCH + Duration::from_millis(since_ms))
 }
 
-/// Removes the files that only share their name, size and time with a known one, as uncompressed images can.
+/// Removes and returns the files in `moved` that match a known file's name, size and mtime but differ in content. This
+/// can happen with uncompressed images.
 fn take_lookalikes<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
     let is_doubtful = |entry: &Entry, progress: u64| progress > 0 || entry.has_coarse_time();
     let doubtful = moved.iter().filter(|(entry, progress)| is_doubtful(entry, *progress));

@@ -1,8 +1,8 @@
-//! Determines when a cluster has every scan of a folder, which a restored cluster waits for.
+//! Tracks whether a cluster has received all scans in a folder. A restored cluster waits for this confirmation.
 
 use std::time::Instant;
 
-/// A watcher's progress since its journal began to follow the current cluster.
+/// A watcher's catch-up progress since its journal was bound to the current cluster.
 #[derive(Debug, Default)]
 pub(super) struct CatchUp {
     cluster_id: String,
@@ -11,15 +11,15 @@ pub(super) struct CatchUp {
 
 #[derive(Debug, Clone, Copy)]
 enum Phase {
-    /// The lost scans are known only after a listing that begins later than this.
+    /// Waiting for a listing that starts after this instant and so finds all lost scans.
     Listing(Instant),
-    /// All lost scans were pending at this time.
+    /// Waiting for delivery of the scans pending at this instant, which include all lost scans.
     Delivering(Instant),
     Done,
 }
 
 impl CatchUp {
-    /// Starts over if the journal now follows another cluster.
+    /// Restarts the catch-up if the cluster has changed.
     pub(super) fn note_cluster(&mut self, cluster_id: &str, now: Instant) {
         if self.cluster_id != cluster_id {
             cluster_id.clone_into(&mut self.cluster_id);
@@ -27,7 +27,7 @@ impl CatchUp {
         }
     }
 
-    /// Notes that the folder was listed since `until`, and that nothing has been pending for longer.
+    /// Records that every scan in the folder at `until` has been found and delivered.
     pub(super) fn note_delivered(&mut self, until: Instant, now: Instant) {
         match self.phase {
             Some(Phase::Listing(since)) if until > since => self.phase = Some(Phase::Delivering(now)),
@@ -36,7 +36,7 @@ impl CatchUp {
         }
     }
 
-    /// The cluster that has all earlier scans.
+    /// Returns the cluster's ID once catch-up is complete.
     pub(super) fn cluster_id(&self) -> Option<String> {
         matches!(self.phase, Some(Phase::Done)).then(|| self.cluster_id.clone())
     }
@@ -54,7 +54,7 @@ mod tests {
         for (offset, cluster) in [(0, "former"), (100, "restored")] {
             let at = |seconds: u64| start + Duration::from_secs(offset + seconds);
             progress.note_cluster(cluster, at(1));
-            // A listing from before the change, a new one, and a scan that is pending since then.
+            // Three steps: a listing from before the switch, a new listing, and a scan from that listing still pending.
             for (until, now) in [(0, 2), (3, 5), (4, 20)] {
                 progress.note_delivered(at(until), at(now));
                 assert_eq!(progress.cluster_id(), None);

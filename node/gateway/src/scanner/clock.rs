@@ -1,16 +1,17 @@
-//! Corrects the times of files for a file server whose clock is wrong.
+//! Corrects file timestamps for clock skew on the file server.
 
 use std::time::Duration;
 
-/// The longest usual delay between a change on the server and the poll that finds it.
+/// The maximum expected delay between a change on the server and the poll that detects it.
 const DELAY_MAX_MS: u64 = 60_000;
-/// A smaller lag may come from a client's cache.
+/// Smaller lags are not corrected, because client-side caching can cause them.
 const LAG_MIN_MS: u64 = 10 * 60_000;
 
 /// The largest difference between two time zones.
 const ZONES_APART_MS: u64 = 26 * 3_600_000;
 
-/// Whether a file of the first listing may be dated by its arrival. An archive with times in the future must not pass for today's scans.
+/// Returns whether a file in the first listing is recent enough for clock correction. This prevents an archive with
+/// future timestamps from being treated as today's scans.
 pub(super) fn may_be_fresh(ctime_s: i64, now_ms: u64) -> bool {
     ctime_s.saturating_mul(1000).abs_diff(now_ms.cast_signed()) <= ZONES_APART_MS
 }
@@ -18,20 +19,21 @@ pub(super) fn may_be_fresh(ctime_s: i64, now_ms: u64) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct ServerClock {
     lag_ms: u64,
-    /// The first correction, as the file's time less the gateway's.
+    /// The offset of the first corrected file: its mtime minus the gateway's time.
     offset_ms: Option<i64>,
     has_warned: bool,
 }
 
 impl ServerClock {
-    /// Takes the time of a directory that changed within the last `interval`. A file's time would not do, because copies keep it.
+    /// Measures the lag from a directory that changed within the last `interval`. File timestamps are unsuitable,
+    /// because copies preserve them.
     pub(super) fn observe(&mut self, changed_ms: u64, interval: Duration, now_ms: u64) {
         if interval <= Duration::from_millis(DELAY_MAX_MS) {
             self.lag_ms = now_ms.saturating_sub(changed_ms);
         }
     }
 
-    /// Returns when a file that was found now was written, by the gateway's clock.
+    /// Returns the write time of a newly found file on the gateway's clock.
     pub(super) fn correct(&mut self, modified_ms: u64, now_ms: u64) -> u64 {
         let is_ahead = modified_ms > now_ms + DELAY_MAX_MS;
         let is_behind =

@@ -1,4 +1,5 @@
-//! Sorts the files of a folder into scans: each record with the files that it names, and each other file by itself.
+//! Groups a folder's files into scans. A record (an XML or JSON metadata file) forms a scan with the files that it
+//! references. Any other file is a scan by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,12 +13,12 @@ use portcullis_scans::record::{
 use super::listing::{ByName, Entry, Listing, Stamp};
 use super::settings::Scanner;
 
-/// Files that are no scans, unless a record names them.
+/// Files that are not part of a scan unless a record references them.
 const UNRELATED: [&str; 9] = [
     "*.csv", "*.db", "*.ini", "*.log", "*.md", "*.py", "*.toml", "*.txt", "license*",
 ];
 
-/// A shorter id of a record could be part of an unrelated file's name.
+/// A shorter record ID could occur by chance in an unrelated file name.
 const ID_LENGTH_MIN: usize = 8;
 const ID_DIGITS_MIN: usize = 4;
 /// An alarm in a log waits at most this long for the rest of its record.
@@ -26,52 +27,53 @@ const UNFINISHED_ALARM_TIMEOUT: Duration = Duration::from_secs(5);
 /// The files of one scan.
 #[derive(Debug, Clone)]
 pub(super) struct Group {
-    /// The record, its log, or the file that stands alone.
+    /// The record file, the log that contains the scan, or a standalone file.
     pub(super) lead: Entry,
-    /// What is known about the scan. Its files are in `files` instead.
+    /// The scan's metadata. Its file list has been moved to `files`.
     pub(super) record: Record,
-    /// `lead` is a record that could be read.
+    /// Whether `primary` was successfully parsed as a record.
     pub(super) has_record: bool,
-    /// Each with its name, and none for one that the folder lacks. `lead` comes first.
+    /// The name, kind and listing entry of each file, starting with `primary`. The entry is `None` for a missing file.
     pub(super) files: Vec<(String, FileKind, Option<Entry>)>,
-    /// For a portal record that has no background of its own. It is not among `files`, because it serves many scans.
+    /// The fallback for a portal record without its own background measurement. Not in `files`, because many scans
+    /// share it.
     pub(super) background: Option<Entry>,
-    /// The end of the date in the path of `lead`, in milliseconds since 1970.
+    /// The end of the date found in the path of `primary`, in milliseconds since 1970.
     pub(super) path_date_ms: Option<u64>,
-    /// Set if the scan is only a part of `lead`. It then has no `files`.
+    /// Set if the scan is one record within a log file. `files` is then empty.
     pub(super) part: Option<Arc<LogPart>>,
 }
 
-/// A pass or row of a log.
+/// One portal pass or table row within a log file.
 #[derive(Debug)]
 pub(super) struct LogPart {
     pub(super) source: LogRecord,
-    /// Derived from its content, because the stamp of its file changes with every append.
+    /// Derived from the record's content, because the file's fingerprint changes with every append.
     pub(super) stamp: Stamp,
     pub(super) is_finished: bool,
 }
 
-/// The scans of a listing, while its files are added: first the records, then the others.
+/// Builds the groups for a listing. Records must be added before other files.
 #[derive(Default)]
 struct Sorter<'a> {
     groups: Vec<Group>,
     claimed: BTreeSet<Stamp>,
-    /// Positions in `groups`, by directory and by the id of the record. The name of an unreadable record stands for its id.
+    /// Indexes into `groups`, by directory and record ID. An unreadable record also uses its file stem as an ID.
     by_id: BTreeMap<&'a str, BTreeMap<String, usize>>,
     portals: BTreeSet<Stamp>,
-    /// By directory and the containers in their names, then by modification time.
+    /// Background files, keyed by directory and the container numbers in the file name, then by mtime.
     backgrounds: BTreeMap<(&'a str, Vec<String>), BTreeMap<u64, &'a Entry>>,
 }
 
-/// Records that were parsed, so that each state of a file is read once.
+/// Caches parsed records, so that each version of a file is read only once.
 #[derive(Debug, Default)]
 pub(super) struct Parsed {
     records: BTreeMap<Stamp, ParsedRecord>,
-    /// The name of the last readable record, while it is in the folder.
+    /// The name of the last readable record. Cleared when that file leaves the folder.
     last_record: Option<String>,
 }
 
-/// With an error, the record has only what could be salvaged.
+/// A record and its parse error, if any. After an error, the record holds only the salvaged fields.
 type ParsedRecord = (Record, Option<RecordError>);
 
 impl Group {
@@ -79,13 +81,13 @@ impl Group {
         self.files.iter().filter_map(|(_, _, entry)| entry.as_ref())
     }
 
-    /// Its keys in the journal.
+    /// Returns the scan's journal keys.
     pub(super) fn stamps(&self) -> Vec<Stamp> {
         let of_files = self.entries().map(|entry| entry.stamp);
         of_files.chain(self.part.as_ref().map(|part| part.stamp)).collect()
     }
 
-    /// Its file for messages, with the line if that is a log.
+    /// Returns the file name for use in messages, with the line number for a log record.
     pub(super) fn name(&self) -> String {
         match &self.part {
             Some(part) => format!("{}:{}", self.lead.name, part.source.line),
@@ -93,14 +95,14 @@ impl Group {
         }
     }
 
-    /// Sorts the oldest scan first, and a corrected row after its earlier version.
+    /// Orders scans oldest first, and a corrected log row after its earlier version.
     pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
         let written_ms = self.lead.written_ms;
         let in_log = self.part.as_ref().map(|part| (written_ms, part.source.line));
         (self.record.captured_at_ms.unwrap_or(written_ms), in_log)
     }
 
-    /// How long it may stay incomplete and unchanged before it is submitted as it is.
+    /// Returns how long to wait for an incomplete, unchanged scan before submitting it anyway.
     pub(super) fn incomplete_timeout(&self, configured: Duration) -> Duration {
         match self.part.is_some() && !self.record.alarms.is_empty() {
             true => configured.min(UNFINISHED_ALARM_TIMEOUT),
@@ -108,7 +110,8 @@ impl Group {
         }
     }
 
-    /// Adds the date and the numbers in its files' paths. These identify the container only if no record says anything else.
+    /// Extracts the date and container numbers from the file paths. The numbers identify the container only if no
+    /// record contradicts them.
     fn read_paths(&mut self, enclosing: &str) {
         let path = |entry: &Entry| format!("{enclosing}{}", entry.name);
         self.path_date_ms = end_of_date_in(&path(&self.lead));
@@ -120,16 +123,17 @@ impl Group {
         } else if !record.is_damaged && !self.has_record {
             record.containers = numbers_in_path(&path(&self.lead));
         }
-        // The path is the better hint, so it comes first.
+        // Numbers in paths are more reliable than numbers in the text, so list them first.
         let in_text = std::mem::take(&mut record.mentioned);
         if record.lacks_number() {
             record.mention([in_paths, in_directory, in_text].concat());
         }
-        // A well-formed file without a scan may be a list of containers, which it must not stop.
+        // A lone, well-formed file of unknown layout may just be a container list. Marking it as damaged would stop
+        // those containers.
         record.is_damaged &= self.files.len() > 1 || record.problems != [RecordError::UnknownLayout.to_string()];
     }
 
-    /// Whether more is to be expected: the rest of a record, its image, or the record of an image.
+    /// Returns whether more data is expected: the rest of a record, a record's image, or an image's record.
     pub(super) fn is_incomplete(&self, expects_records: bool) -> bool {
         if let Some(part) = &self.part {
             return !part.is_finished;
@@ -141,7 +145,7 @@ impl Group {
             .peekable();
         let has_content = interpreted.peek().is_some() || !self.record.measurements.is_empty();
         let is_whole = has_content && interpreted.all(|(_, _, entry)| entry.is_some());
-        // Most portals never write a number, and their alarm has to reach the cluster before the truck leaves.
+        // Most portals never write a container number, and their alarms must reach the cluster before the truck leaves.
         let is_portal = self.files.first().is_some_and(|(_, kind, _)| *kind == FileKind::Portal);
         let needs_no_record = is_portal || !self.record.containers.is_empty();
         let is_bare = self.record.problems.is_empty() && !expects_records && needs_no_record;
@@ -149,7 +153,7 @@ impl Group {
     }
 }
 
-/// The id of a record, if it is specific enough to claim the files that have it in their names.
+/// Returns the record's ID if it is distinctive enough to match against file names.
 fn claiming_id(record: &Record) -> Option<String> {
     record
         .id
@@ -161,7 +165,7 @@ fn is_related(entry: &Entry) -> bool {
     !UNRELATED.iter().any(|pattern| matches(pattern, entry.split().1))
 }
 
-/// Whether a new file is a reason to look for scans.
+/// Returns whether a new file should trigger grouping.
 pub(super) fn may_start_scan(entry: &Entry) -> bool {
     is_related(entry) && !matches("*background*.n42", entry.split().1)
 }
@@ -174,8 +178,8 @@ fn stem(name: &str) -> &str {
     name.rsplit_once('.').map_or(name, |(stem, _)| stem)
 }
 
-/// Every part of a file name that starts and ends with a whole word or number, longest first for each start. A long one may be
-/// followed by letters.
+/// Yields the substrings of a file name that start and end on a word or number boundary, longest first for each start
+/// position. Substrings of at least `ID_LENGTH_MIN` bytes may also end before a letter.
 fn word_runs(name: &str) -> impl Iterator<Item = &str> {
     let ends = move |start: usize| {
         (start + 1..name.len()).filter(move |&at| {
@@ -191,7 +195,7 @@ fn word_runs(name: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Parsed {
-    /// None while the file changes.
+    /// Returns the parsed record, or `None` if the file has changed since it was listed.
     fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<ParsedRecord> {
         if let Some(known) = self.records.get(&entry.stamp) {
             return Some(known.clone());
@@ -211,7 +215,7 @@ impl Parsed {
         Some(record)
     }
 
-    /// The scans that have a file for which `is_new` holds, oldest first.
+    /// Returns the scans with at least one file that matches `is_new`, oldest first.
     pub(super) fn groups(
         &mut self,
         listing: &Listing,
@@ -221,7 +225,7 @@ impl Parsed {
         self.groups_among(listing, listing, scanner, is_new)
     }
 
-    /// The same if all new files are among `candidates`. Only they and their neighbours are read.
+    /// Like `groups`, but assumes that all new files are in `candidates`. Reads only those files and their neighbours.
     pub(super) fn groups_among(
         &mut self,
         candidates: &Listing,
@@ -257,7 +261,7 @@ impl Parsed {
         for (entry, record, why) in unreadable {
             sorter.add_unreadable(entry, record, &why, listing);
         }
-        // An image takes its low energy first.
+        // Add low-energy images last, so that their main images can claim them first.
         let suffix = scanner.low_energy_suffix.as_deref();
         let is_low = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
         others.sort_by_cached_key(|(entry, _)| is_low(entry));
@@ -267,7 +271,7 @@ impl Parsed {
         sorter.finish(is_new, &scanner.enclosing)
     }
 
-    /// Whether the folder has had a record.
+    /// Returns whether the folder is known to contain a readable record.
     pub(super) fn has_any(&self) -> bool {
         self.last_record.is_some()
     }
@@ -277,7 +281,7 @@ impl<'a> Sorter<'a> {
     fn add(&mut self, lead: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: Group) {
         self.claimed.extend(group.entries().map(|entry| entry.stamp));
         let ids = self.by_id.entry(lead.split().0).or_default();
-        // A word such as "scan" may be in the name of every file.
+        // Require digits, because a word such as "scan" may appear in every file name.
         let own_ids = own_ids
             .into_iter()
             .filter(|id| id.bytes().filter(u8::is_ascii_digit).count() >= ID_DIGITS_MIN);
@@ -285,16 +289,19 @@ impl<'a> Sorter<'a> {
         self.groups.push(group);
     }
 
-    /// Adds a file to the scan whose id is in its name, and returns whether there is one. Scanners write more than their records list.
+    /// Attaches a file to the scan whose ID appears in its name, and returns whether it was attached. Scanners write
+    /// more files than their records list.
     fn attach(&mut self, entry: &Entry, kind: FileKind) -> bool {
         let (directory, own) = entry.split();
         let Some(&at) = word_runs(own).find_map(|run| self.by_id.get(directory)?.get(run)) else {
             return false;
         };
-        // `request` finds the X-ray images among the photos. A picture with a container number may be a further scan.
+        // Images are attached as photos, and the `request` module later reclassifies X-ray views. An image with a
+        // container number in its name may be a separate scan.
         let (group, numbers) = (&self.groups[at], numbers_in(own));
         let record = &group.record;
-        // Only a recognised record has an id. Any other file may be the list of a whole day.
+        // Trust mentioned numbers only in a recognised record, which has an ID. Any other file may list a whole day's
+        // containers.
         let is_own = |number| {
             record.containers.contains(number)
                 || (record.is_damaged && record.id.is_some() && record.mentioned.contains(number))
@@ -329,7 +336,7 @@ impl<'a> Sorter<'a> {
         let ids = claiming_id(&record).into_iter().chain([stem(own).to_owned()]);
         let mut group = with_record(entry, record, listing);
         group.has_record = false;
-        // The name of a missing file may be garbled.
+        // Drop references to missing files, since a damaged record may have garbled their names.
         group
             .files
             .retain(|(_, _, file)| file.as_ref().is_some_and(|file| !self.claimed.contains(&file.stamp)));
@@ -349,7 +356,8 @@ impl<'a> Sorter<'a> {
         }
     }
 
-    /// Of those with its container's number, or else of those with none, the one that was written closest to a pass.
+    /// Returns the background written closest in time to `pass`. Prefers backgrounds with the same container numbers,
+    /// and falls back to unnumbered ones.
     fn background_of(&self, pass: &Entry) -> Option<Entry> {
         let ((directory, own), at) = (pass.split(), pass.modified_ms);
         let of = |numbers| self.backgrounds.get(&(directory, numbers));
@@ -364,7 +372,7 @@ impl<'a> Sorter<'a> {
             .map(|(_, entry)| (*entry).clone())
     }
 
-    /// The scans that have a new file, oldest first.
+    /// Returns the scans that contain a new file, oldest first.
     fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, enclosing: &str) -> Vec<Group> {
         let mut groups = std::mem::take(&mut self.groups);
         groups.retain(|group| group.entries().any(is_new));
@@ -391,7 +399,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing) -> Group {
     let mut files = vec![(own.to_owned(), FileKind::Record, Some(lead.clone()))];
     let mut taken = BTreeSet::from([lead.stamp]);
     for (written, kind) in std::mem::take(&mut record.files) {
-        // Scanners write paths of their own disks, in any case.
+        // Records contain paths on the scanner's own disk, with arbitrary letter case.
         let path = written.replace('\\', "/");
         let last = path.rsplit('/').next().unwrap_or_default();
         let find = |name: &str| {
@@ -405,8 +413,8 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing) -> Group {
             files.push((last.to_owned(), kind, entry.cloned()));
         }
     }
-    // Files that differ from the record only in their extension. They are its images only if it names none, and is no
-    // weighbridge's or camera's record.
+    // Add files with the same stem as the record. They count as X-ray images only if the record lists no image and does
+    // not come from a weighbridge or camera.
     let start = format!("{}.", stem(&lead.name).to_lowercase());
     let names_images = files.iter().any(|(_, kind, _)| *kind == FileKind::Image);
     for (name, entry) in by_name
@@ -432,7 +440,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing) -> Group {
     }
 }
 
-/// A bare image or portal record, or a file that nothing explains.
+/// Builds the group for a file without a record: an image, a portal file or an unrecognised file.
 fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> Group {
     let own = lead.split().1;
     let mut files = vec![(own.to_owned(), kind, Some(lead.clone()))];

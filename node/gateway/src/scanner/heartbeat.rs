@@ -1,6 +1,7 @@
-//! Tells the cluster that the gateway is running, and whether it can read a scanner's folder.
+//! Sends heartbeats, which report that the gateway is running and whether a scanner's folder is readable.
 //!
-//! Heartbeats run beside the folder's watcher, so that neither a long upload nor a hung file server stops them.
+//! Heartbeats run concurrently with the folder's watcher, so that neither a long upload nor a hung file server stops
+//! them.
 
 use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
@@ -14,20 +15,20 @@ use super::sender::Sender;
 const INTERVAL: Duration = Duration::from_secs(5);
 /// An access to the folder counts as hung after this long, unless the folder is known to be slow.
 const HUNG_AFTER_MIN: Duration = Duration::from_secs(60);
-/// For a slow folder, the limit is this multiple of the time that its last listing took.
+/// For a slow folder, the hang timeout is this multiple of the last listing's duration.
 const HUNG_AFTER_LISTINGS: u32 = 3;
 
-/// The watcher's recent experience with its folder.
+/// A folder's health, updated by the watcher and reported in heartbeats.
 #[derive(Debug, Default)]
 pub(super) struct FolderHealth {
-    /// The start of the file access that is under way.
+    /// Start time of the file access in progress.
     busy_since: Cell<Option<Instant>>,
     listing_failed: Cell<bool>,
     /// The latest probe of the folder failed, or is overdue.
     pub(super) probe_failed: Cell<bool>,
     /// The duration of the last successful listing.
     listing_time: Cell<Duration>,
-    /// The number of unread data files, until the cluster has been told.
+    /// The number of unread data files not yet reported to the cluster.
     unread_files: Cell<usize>,
     /// The watcher's latest backlog, and when it was computed.
     backlog: Cell<Option<(Duration, Instant)>>,
@@ -35,7 +36,7 @@ pub(super) struct FolderHealth {
 }
 
 impl FolderHealth {
-    /// Runs an access to the folder, and notes for how long it is under way.
+    /// Runs a folder access and records its start time, for hang detection.
     pub(super) async fn track<T>(&self, access: impl Future<Output = T>) -> T {
         self.busy_since.set(Some(Instant::now()));
         let result = access.await;
@@ -61,15 +62,15 @@ impl FolderHealth {
         }
     }
 
-    /// Notes the cluster that the journal follows.
+    /// Records the cluster that the journal is bound to.
     pub(super) fn note_cluster(&self, cluster_id: &str) {
         self.catch_up.borrow_mut().note_cluster(cluster_id, Instant::now());
     }
 
-    /// It keeps growing while the watcher hangs.
+    /// Returns the last recorded backlog plus the time since, so that the value keeps growing if the watcher hangs.
     fn backlog_ms(&self, now: Instant) -> Option<u64> {
         let (backlog, noted_at) = self.backlog.get()?;
-        // Rounded up, so that the oldest pending record is never covered.
+        // Round up, so that the oldest pending record is never reported as delivered.
         u64::try_from((backlog + (now - noted_at)).as_millis() + 1).ok()
     }
 
@@ -81,9 +82,10 @@ impl FolderHealth {
     }
 }
 
-/// Sends heartbeats until it is dropped.
+/// Sends heartbeats until the future is dropped.
 ///
-/// Failures are ignored: the watcher reports a lost link or a wrong registration, and nodes before 0.6.0 do not know the method.
+/// Failures are ignored: the watcher already reports connection and registration errors, and nodes older than 0.6.0 do
+/// not support the RPC.
 pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &FolderHealth) -> T {
     loop {
         // A gateway whose records would be refused must not make the scanner look healthy.

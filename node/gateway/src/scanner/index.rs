@@ -1,7 +1,8 @@
-//! Keeps the listing of a folder up to date, at a mean cost per poll that does not depend on the folder's size.
+//! Maintains an incremental listing of a folder. The amortised cost per poll is independent of the folder's size.
 //!
-//! Every poll examines the files and directories that changed last. Directory times only speed things up, because shares cache or
-//! round them, or never change them: sweeps read every directory and examine every file in turn, whatever those times are.
+//! Every poll checks the most recently changed files and directories. Directory timestamps are only an optimisation,
+//! because network shares may cache, round or never update them. Round-robin sweeps eventually read every directory and
+//! check every file, regardless of timestamps.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::ffi::OsString;
@@ -22,20 +23,22 @@ use super::listing::{Entry, Listing, ancestors, changed_ms, split};
 use super::skipped::is_skipped;
 use crate::state::at;
 
-/// The most entries of a folder: some months of a busy scanner.
+/// The maximum number of files and directories: several months of output from a busy scanner.
 const ENTRIES_MAX: usize = 2_000_000;
 const RECENT_FILES: usize = 128;
 const RECENT_DIRECTORIES: usize = 16;
-/// Files that may grow have their own list of recent ones, so that images do not displace them.
+/// Files that may be appended to. They have a separate recency list, so that images do not evict them.
 const GROWING_FILES: [&str; 4] = ["*.csv", "*.dat", "*.log", "*.txt"];
 const FILES_PER_POLL: usize = 500;
 const DIRECTORY_TIMES_PER_POLL: usize = 250;
 const RETRIES_PER_POLL: usize = 50;
-/// The mean number of names that a poll reads for the sweep, and for each recent directory whose time has not changed.
+/// The average number of directory entries read per poll. This budget applies to the sweep, and separately to each
+/// recent directory with an unchanged timestamp.
 const NAMES_PER_POLL: usize = 2000;
-/// Opening a directory counts as reading this many names.
+/// The cost of opening a directory, in directory entries.
 const OPEN_COST: usize = 40;
-/// A changed directory is read again after this long, because a second change may have got the same time. FAT rounds to 2 s.
+/// A changed directory is re-read after this delay, because a second change may have the same timestamp. FAT rounds to
+/// 2 s.
 const TIME_RESOLUTION: Duration = Duration::from_secs(3);
 /// After an old file was overwritten, the scanner is assumed to reuse names for this long.
 const REUSE_PERIOD: Duration = Duration::from_secs(3600);
@@ -44,15 +47,15 @@ const REUSE_PERIOD: Duration = Duration::from_secs(3600);
 pub(super) struct Index {
     pub(super) listing: Listing,
     pub(super) clock: ServerClock,
-    /// A directory that was found below the depth limit. The caller takes it.
+    /// An error for a directory that exceeds the depth limit. The caller reports and clears it.
     pub(super) too_deep: Option<Failure>,
     depth: usize,
     ignore: Vec<String>,
     /// The folder's device and inode.
     root: Option<(u64, u64)>,
-    /// By their paths from the folder, with a final slash. The folder itself has the empty key.
+    /// Keyed by relative path with a trailing slash. The root has the empty key.
     directories: BTreeMap<String, Directory>,
-    /// Links, and whatever could not be read. Only the keys of directories end with a slash.
+    /// Symlinks and unreadable entries, by relative path. Only directory keys end with a slash.
     failures: BTreeMap<String, (PathBuf, Failure)>,
     recent_files: [VecDeque<String>; 2],
     recent_directories: VecDeque<String>,
@@ -67,14 +70,14 @@ pub(super) struct Index {
 pub(super) struct Changes {
     /// The folder was listed from scratch: at the start, or after it was mounted or replaced.
     pub(super) is_first: bool,
-    /// New and changed files. One that came inside a new directory has that directory's change time.
+    /// New and changed files. A file that arrived inside a new directory is paired with that directory's change time.
     pub(super) files: Vec<(String, Option<u64>)>,
 }
 
 #[derive(Debug)]
 struct Directory {
     path: PathBuf,
-    /// Each with its inode, and the last poll that found it.
+    /// Maps each entry name to its inode and the number of the last poll that found it.
     names: HashMap<OsString, (u64, usize)>,
     times: [i64; 4],
     device: u64,
@@ -91,18 +94,19 @@ struct Sweeps {
     times: String,
     names: String,
     failures: String,
-    /// Names that were read ahead of the budget, because a directory is read in one piece.
+    /// The directory entries charged to the sweep budget. Directories are read whole, so any excess carries over to
+    /// later polls.
     names_ahead: usize,
 }
 
-/// How far the sweeps are behind.
+/// Tracks the time up to which the listing is known to be complete.
 #[derive(Debug, Default)]
 struct Coverage {
-    /// The devices on which a directory's time was seen to change.
+    /// Devices on which directory timestamps have been observed to update.
     timed_devices: BTreeSet<u64>,
-    /// Every name that existed at this time has been found.
+    /// Every directory entry that existed at this instant has been found.
     names_at: Option<Instant>,
-    /// The starts of the latest polls that together examined every file.
+    /// Start times of the most recent polls, covering one full sweep of the files.
     file_sweep: VecDeque<Instant>,
     overwritten_at: Option<Instant>,
 }
@@ -129,14 +133,14 @@ fn keys_below<T>(map: &BTreeMap<String, T>, prefix: &str) -> Vec<String> {
     keys.take_while(|key| key.starts_with(prefix)).cloned().collect()
 }
 
-/// Puts `newest`, which starts with the latest, at the front of a list of at most `limit` distinct names.
+/// Moves `newest` (latest first) to the front of `recent`, then deduplicates and truncates the list to `limit`.
 fn promote<'a>(recent: &mut VecDeque<String>, newest: impl Iterator<Item = &'a str>, limit: usize) {
     let mut seen = BTreeSet::new();
     let names = newest.map(str::to_owned).chain(std::mem::take(recent));
     recent.extend(names.filter(|name| seen.insert(name.clone())).take(limit));
 }
 
-/// Lists a folder once, down to `depth` directories below it. Also returns the first thing that could not be listed.
+/// Lists a folder once, up to `depth` levels deep. Also returns the error for the first entry that could not be listed.
 pub(super) fn list(folder: &Path, depth: usize, ignore: &[String]) -> Result<(Listing, Option<Failure>), Failure> {
     let mut index = Index::default();
     index.refresh(folder, depth, ignore, &Listing::default())?;
@@ -158,7 +162,8 @@ impl Directory {
         }
     }
 
-    /// Adds new and replaced names to `added`, also if it then fails, and returns the removed ones.
+    /// Re-reads the directory and returns the removed names. New and replaced names are pushed to `added`, even if the
+    /// read later fails.
     fn read(&mut self, poll: usize, added: &mut Vec<OsString>) -> std::io::Result<Vec<OsString>> {
         (self.read_in_poll, self.read_at) = (poll, Instant::now());
         self.read_again_at.take_if(|at| *at <= Instant::now());
@@ -175,7 +180,8 @@ impl Directory {
 }
 
 impl Index {
-    /// Polls the folder, and always examines the files of `watched`. The changes of a failed poll are returned by the next one.
+    /// Polls the folder, always checking the files in `watched`. Changes found during a failed poll are returned by the
+    /// next poll.
     pub(super) fn refresh(
         &mut self,
         folder: &Path,
@@ -218,7 +224,8 @@ impl Index {
         Ok(std::mem::take(&mut self.changes))
     }
 
-    /// Every new file from before this time has been found. So has every overwritten one, if the scanner is known to reuse names.
+    /// Returns the instant before which all new files have been found. If the scanner is known to reuse names, this
+    /// also covers overwritten files.
     pub(super) fn complete_at(&self) -> Option<Instant> {
         let coverage = &self.coverage;
         if coverage.overwritten_at.is_some_and(|at| at.elapsed() < REUSE_PERIOD) {
@@ -290,7 +297,8 @@ impl Index {
             for prefix in next_keys(&self.directories, &mut self.sweeps.names, 1) {
                 let directory = &self.directories[&prefix];
                 self.sweeps.names_ahead += OPEN_COST + directory.names.len();
-                // The folder itself always counts as recent. Any other may have been replaced by a link.
+                // Skip the root, which is always polled as recent, and any directory that has been replaced by a
+                // symlink.
                 if !prefix.is_empty() && !directory.path.is_symlink() {
                     self.read_directory(&prefix, None);
                 }
@@ -345,7 +353,7 @@ impl Index {
         );
     }
 
-    /// Reads a known directory if it has changed or is due.
+    /// Re-reads a known directory if it has changed or a periodic read is due.
     fn check_directory(&mut self, prefix: &str, metadata: &Metadata, is_recent: bool) {
         let Some(directory) = self.directories.get_mut(prefix) else {
             return;
@@ -399,7 +407,7 @@ impl Index {
         }
     }
 
-    /// Updates the index for one name, of any type.
+    /// Updates the index for one directory entry of any type.
     fn examine(&mut self, name: &str, path: PathBuf, arrived_ms: Option<u64>) {
         self.failures.remove(name);
         let metadata = match fs::symlink_metadata(&path) {
@@ -453,7 +461,8 @@ impl Index {
         }
     }
 
-    /// Also removes the name from its directory, so that it is examined again if the directory still lists it.
+    /// Removes an entry from the index and from its parent's cached names, so that it is re-examined if it is still on
+    /// disk.
     fn remove(&mut self, name: &str, path: &Path) {
         self.listing.remove(name);
         self.failures.remove(name);

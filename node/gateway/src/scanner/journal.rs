@@ -1,4 +1,5 @@
-//! Which files of a scanner the cluster has. Losing an entry costs only a repeated request, which the cluster recognises.
+//! A persistent record of the scanner files delivered to the cluster. Losing an entry only causes a duplicate request,
+//! which the cluster detects.
 
 use std::array::from_fn;
 use std::collections::BTreeMap;
@@ -15,37 +16,41 @@ use super::sender::Registration;
 use super::settings::Scanner;
 use crate::state::{at, replace};
 
-/// It is rewritten without deleted files once it has so many stamps more than twice the folder's files.
+/// The journal is compacted once it has this many entries beyond twice the number of live files and log records.
 const SLACK: usize = 100_000;
-/// How long before the last recorded scan a file may have been waiting in the folder.
+/// A new journal starts this long before a restored cluster's last scan, to cover files that were still pending.
 const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
-/// Set in the time of a row that belongs to `aliases`.
+/// Set in a row's timestamp if the row belongs to `aliases`.
 const ALIAS_FLAG: u64 = 1 << 63;
-/// A marker among the aliases: the journal has not seen any file yet.
+/// A sentinel key in `aliases`, present until the journal sees its first file.
 const BLANK: Stamp = [0xff; 16];
 
-/// On disk, each row is 16 bytes and a time: first the cluster and `since_ms`, then the entries of `done` and `aliases`.
+/// The journal of one scanner. Each row on disk is a 16-byte key and a timestamp. The first row holds `cluster` and
+/// `since_ms`; the rest are entries of `done` and `aliases`.
 #[derive(Debug)]
 pub(super) struct Journal {
     path: PathBuf,
-    /// The first listing leaves out files from before this time.
+    /// The first listing skips files older than this.
     pub(super) since_ms: u64,
     /// A digest of the cluster's id.
     cluster: Stamp,
-    /// With the scanner's [`progress`] just before each was submitted; 0 for one that was left out.
+    /// Maps each handled file to the scanner's [`watermark`] just before submission, or to 0 if it was skipped as too
+    /// old.
     done: BTreeMap<Stamp, u64>,
-    /// The same by keys that survive a move. Also holds [`BLANK`] and the [`listed_marker`].
+    /// Like `done`, but with keys that survive a move. Also holds [`NO_FILES_MARKER`] and the [`listed_marker`].
     aliases: BTreeMap<Stamp, u64>,
-    /// Grows whenever the cluster is restored or replaced, even if that removes no entry.
+    /// Incremented whenever the cluster is restored or replaced, even if no entry is removed.
     pub(super) rollbacks: u64,
 }
 
-/// It grows with each scan that the cluster records, and a restore sets it back. It is never 0.
+/// Returns a scanner's watermark, which advances with each scan that the cluster records and moves back on a restore.
+/// Never 0.
 fn progress(last_scan_at_ms: Option<u64>) -> u64 {
     last_scan_at_ms.unwrap_or(1)
 }
 
-/// A marker among the aliases: the folder has been listed in full with these settings. Others may reveal more old files.
+/// Returns the sentinel key in `aliases` that marks the folder as fully listed. It depends on the settings, since a
+/// change may reveal more old files.
 fn listed_marker(scanner: &Scanner) -> Stamp {
     stamp_of(&format!(
         "listed\0{}\0{}",
@@ -68,9 +73,9 @@ fn decode(row: &[u8; 24]) -> (Stamp, u64) {
 }
 
 impl Journal {
-    /// `since_ms` counts only for a new journal.
+    /// Opens or creates a scanner's journal. `since_ms` applies only to a new journal.
     pub(super) fn open(state_dir: &Path, scanner: &str, since_ms: u64) -> Result<Self, Failure> {
-        // A scanner's name may have a slash.
+        // Hash the scanner name, since it may contain a slash.
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
         let bytes = match fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -100,17 +105,18 @@ impl Journal {
         replace(&self.path, &[rows, encode(&self.aliases, ALIAS_FLAG)].concat())
     }
 
-    /// The file that records where the folder is mounted.
+    /// Returns the path of the file that records where the folder is mounted.
     pub(super) fn mount_file(&self) -> PathBuf {
         self.path.with_extension("mount")
     }
 
-    /// Whether it has files from 0.5.0 or earlier, and none of them has been listed since.
+    /// Returns whether all entries were written by 0.5.0 or earlier, and none of their files has been listed since.
     pub(super) fn has_only_legacy_rows(&self) -> bool {
         self.aliases.is_empty() && !self.done.is_empty()
     }
 
-    /// After a restore, forgets the files that the cluster may have lost, and returns their number.
+    /// Binds the journal to the registration's cluster. After a restore, removes the entries that the cluster may have
+    /// lost and returns their number.
     pub(super) fn follow(&mut self, registration: &Registration) -> Result<usize, Failure> {
         let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
         if !digest.starts_with(&self.cluster) {
@@ -128,7 +134,8 @@ impl Journal {
         Ok(before - self.done.len())
     }
 
-    /// A journal that was lost with the cluster's machine starts where the restored cluster ends, however old the backup is.
+    /// Moves a new journal's start back to the restored cluster's last scan, however old the backup is. This handles a
+    /// journal that was lost along with the cluster's machine.
     fn reach_back_to_restore(&mut self, registration: &Registration) {
         let last_scan = registration.restored_until_ms.and(registration.last_scan_at_ms);
         let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
@@ -140,10 +147,10 @@ impl Journal {
         }
     }
 
-    /// At the first listing, enters the files from before the start, and returns their number. A later change of their owner or
-    /// permissions then does not make them new.
+    /// On the first listing, records files older than `since_ms` as skipped and returns their number. Later owner or
+    /// permission changes then cannot make them look new.
     pub(super) fn leave_out_old(&mut self, listing: &Listing) -> Result<usize, Failure> {
-        // An empty folder may be a mount point whose archive is still to come.
+        // An empty folder may be a mount point whose share is not mounted yet.
         if listing.by_name().is_empty() || self.aliases.remove(&BLANK).is_none() {
             return Ok(0);
         }
@@ -153,7 +160,7 @@ impl Journal {
         Ok(self.done.len())
     }
 
-    /// Whether it has never seen the folder, not even empty.
+    /// Returns whether the folder has never been listed, even as an empty folder.
     pub(super) fn is_unused(&self) -> bool {
         self.aliases.len() == 1 && self.aliases.contains_key(&BLANK)
     }
@@ -162,7 +169,7 @@ impl Journal {
         self.aliases.contains_key(&listed_marker(scanner))
     }
 
-    /// Notes that every directory could be read, and that its old files are entered.
+    /// Records that every directory was readable and that all old files are in the journal.
     pub(super) fn note_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
         let was_blank = has_files && self.aliases.remove(&BLANK).is_some();
         if self.aliases.insert(listed_marker(scanner), 0).is_none() || was_blank {
@@ -175,7 +182,7 @@ impl Journal {
         !self.contains(&entry.stamp)
     }
 
-    /// The [`progress`] of a file that was entered under another path.
+    /// Returns the [`watermark`] of a file that was recorded under another path.
     pub(super) fn progress_by_alias(&self, entry: &Entry) -> Option<u64> {
         self.aliases
             .get(&entry.alias())
@@ -183,13 +190,13 @@ impl Journal {
             .copied()
     }
 
-    /// Enters files that need no submission, each with its [`progress`].
+    /// Records files that need no submission, each with its [`watermark`].
     pub(super) fn add_files(&mut self, files: &[(&Entry, u64)]) -> Result<(), Failure> {
         self.append(files.iter().map(|(entry, at)| (entry.stamp, *at)).collect())?;
         self.add_aliases(files.iter().map(|(entry, _)| *entry))
     }
 
-    /// Makes files that are already entered recognisable after a move.
+    /// Adds aliases for already recorded files, so that they are recognised after a move.
     pub(super) fn add_aliases<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
         let mut bytes = Vec::new();
         for entry in files {
@@ -209,7 +216,7 @@ impl Journal {
         self.done.contains_key(stamp)
     }
 
-    /// `before` is from before their submission.
+    /// Records submitted files. `registration` must have been fetched before the submission.
     pub(super) fn add(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
         let rows = BTreeMap::from_iter(
             stamps
@@ -219,7 +226,8 @@ impl Journal {
         self.append(rows)
     }
 
-    /// Enters a log if all its records are entered. A restore that loses one of them then removes the log too.
+    /// Marks a log file as done if all its records are. Uses their latest watermark, so that a restore that loses any
+    /// record also removes the log's entry.
     pub(super) fn add_log(&mut self, log: Stamp, mut records: impl Iterator<Item = Stamp>) -> Result<(), Failure> {
         if self.contains(&log) {
             return Ok(());
@@ -246,7 +254,8 @@ impl Journal {
         )
     }
 
-    /// Keeps the listed files, the records of `logs`, and the aliases of the files that were left out, which may come back.
+    /// Drops entries for deleted files once enough have accumulated. Retains the listed files, the records in `logs`,
+    /// and the aliases of skipped files, which may reappear.
     pub(super) fn forget_deleted(&mut self, listing: &Listing, logs: &[&[Stamp]]) -> Result<(), Failure> {
         let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
         if listing.by_name().is_empty() || self.done.len() < 2 * live + SLACK {

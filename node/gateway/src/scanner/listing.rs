@@ -1,5 +1,5 @@
-//! The files below a scanner's folder. Only files in a listing are ever opened, and it follows no links, so a path in a record
-//! cannot leave the folder.
+//! An in-memory listing of the files under a scanner's folder. Only listed files are ever opened and symlinks are not
+//! followed, so a path in a record cannot escape the folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Metadata};
@@ -13,37 +13,37 @@ use portcullis_domain::id::Digest;
 use portcullis_scans::record::{matches, numbers_in, numbers_in_path};
 use rustix::fs::OFlags;
 
-/// The files of one scan are expected within this many files of each other, in order of time or else of name.
+/// Search windows for the other files of a scan, in files on each side when sorted by mtime or by name.
 const NEIGHBOURS_BY_TIME: usize = 128;
 const NEIGHBOURS_BY_NAME: usize = 32;
 
-/// Identifies one state of one file, or of one record in a log.
+/// Identifies one version of a file, or of a record in a log.
 pub(super) type Stamp = [u8; 16];
 
-/// A file, as it was when it was listed.
+/// A file's metadata at the time it was listed.
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub(super) path: PathBuf,
-    /// Its path from the folder.
+    /// The path relative to the scanner's folder.
     pub(super) name: String,
     pub(super) size: u64,
     pub(super) modified_ms: u64,
-    /// When it appeared or changed. Copies often keep the modification time of their source.
+    /// The later of mtime and ctime. Copies often preserve the mtime of their source.
     pub(super) changed_ms: u64,
-    /// The modification time, corrected for a wrong clock.
+    /// The modification time, corrected for clock skew.
     pub(super) written_ms: u64,
     pub(super) stamp: Stamp,
     /// The exact modification time, in seconds and nanoseconds.
     modified: (i64, i64),
-    /// The modification time before any rewrite that this process has seen.
+    /// The modification time when this process first listed the file, before any rewrites.
     first_modified_ms: u64,
 }
 
 pub(super) type ByName = BTreeMap<String, Arc<Entry>>;
-/// A directory and, for the backgrounds of a portal, the container numbers in their names.
+/// A directory, plus the container numbers in the file name if the file is a portal background.
 type Series = (String, Option<Vec<String>>);
 
-/// Files by their paths from the folder, with the indexes that find the rest of a scan.
+/// Files by relative path, with secondary indexes for finding the other files of a scan.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     by_name: ByName,
@@ -68,7 +68,7 @@ pub(super) fn split(name: &str) -> (&str, &str) {
     name.split_at(name.rfind('/').map_or(0, |at| at + 1))
 }
 
-/// The directories on a path, each with a final slash, and the folder itself.
+/// Yields each parent directory of `name` with a trailing slash, followed by the root as `""`.
 pub(super) fn ancestors(name: &str) -> impl Iterator<Item = &str> {
     name.match_indices('/').map(move |(at, _)| &name[..=at]).chain([""])
 }
@@ -78,7 +78,7 @@ impl Entry {
         let (seconds, nanos) = (file.mtime(), file.mtime_nsec());
         let modified_ms = to_ms(seconds, nanos);
         Self {
-            // Without the inode, which a network share changes when it is mounted again.
+            // Excludes the inode, which changes when a network share is remounted.
             stamp: stamp_of(&format!("{name} {} {seconds} {nanos}", file.len())),
             path,
             name,
@@ -95,12 +95,12 @@ impl Entry {
         self.size == file.len() && self.modified == (file.mtime(), file.mtime_nsec())
     }
 
-    /// Whether its time has no fraction of a second, so that another file may well share it.
+    /// Returns whether the mtime is a whole second, which makes collisions with other files likely.
     pub(super) fn has_coarse_time(&self) -> bool {
         self.modified.1 == 0
     }
 
-    /// Identifies it in any directory, except one that assigns it to another container.
+    /// Returns a key that survives a move, unless the move changes the container numbers in the path.
     pub(super) fn alias(&self) -> Stamp {
         let ((seconds, nanos), numbers) = (self.modified, numbers_in_path(&self.name).join(" "));
         stamp_of(&format!(
@@ -110,7 +110,8 @@ impl Entry {
         ))
     }
 
-    /// Identifies a file that was left out under any name, if its time is precise enough for that.
+    /// Returns the alias for a file skipped as too old. It also survives a rename if the mtime has sub-second
+    /// precision.
     pub(super) fn archive_alias(&self) -> Stamp {
         match self.modified {
             (_, 0) => self.alias(),
@@ -126,12 +127,12 @@ impl Entry {
         )
     }
 
-    /// Its directory with a final slash, and its own name.
+    /// Returns the directory (with a trailing slash) and the file name.
     pub(super) fn split(&self) -> (&str, &str) {
         split(&self.name)
     }
 
-    /// None if it is gone.
+    /// Opens the file, or returns `None` if it no longer exists.
     pub(super) fn open(&self) -> io::Result<Option<File>> {
         let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
         match File::options().read(true).custom_flags(flags).open(&self.path) {
@@ -140,12 +141,12 @@ impl Entry {
         }
     }
 
-    /// Its bytes; none if it has changed since it was listed.
+    /// Reads the file, or returns `None` if it has changed or disappeared since it was listed.
     pub(super) fn read(&self) -> io::Result<Option<Vec<u8>>> {
         self.read_up_to(self.size)
     }
 
-    /// The same for its first bytes.
+    /// Like `read`, but reads at most `limit` bytes.
     pub(super) fn read_up_to(&self, limit: u64) -> io::Result<Option<Vec<u8>>> {
         let Some(file) = self.open()? else { return Ok(None) };
         let mut bytes = Vec::new();
@@ -154,7 +155,8 @@ impl Entry {
     }
 }
 
-/// Up to `count` files on each side of `key`. A side ends at a file of `new`, whose own neighbours cover the rest.
+/// Returns up to `count` files on each side of `key`. Stops early at a file in `new`, since that file's own search
+/// covers the rest.
 fn neighbours<'a, K: Ord>(
     files: &'a BTreeMap<K, Arc<Entry>>,
     key: &K,
@@ -219,8 +221,8 @@ impl Listing {
         Some(entry)
     }
 
-    /// Returns `new` and the files that may belong to the same scans, by name: their neighbours in their own directories and in those
-    /// above, and the nearest backgrounds.
+    /// Returns `new` and the files that may belong to the same scans, sorted by name. These are the neighbours in the
+    /// same and parent directories, and the nearest backgrounds.
     pub(super) fn around<'a>(&'a self, new: &[&'a Entry]) -> Vec<&'a Entry> {
         let stamps = BTreeSet::from_iter(new.iter().map(|entry| entry.stamp));
         let by_time = |series: Series, key: (u64, Stamp), count: usize| {
@@ -249,7 +251,7 @@ impl Listing {
         for entry in Vec::from_iter(near.values().copied()) {
             let (directory, own) = entry.split();
             for numbers in [numbers_in(own), Vec::new()] {
-                // More than the nearest, which may be a picture or a report with such a name.
+                // Take several, because the nearest match may be an image or report with "background" in its name.
                 let found = by_time(
                     (directory.to_owned(), Some(numbers)),
                     (entry.modified_ms, entry.stamp),

@@ -1,7 +1,7 @@
-//! Follows the logs in a folder: files to which a device appends passes or rows.
+//! Tails the log files in a folder, to which devices append portal passes or table rows.
 //!
-//! Each poll reads only the appended bytes. Positions are not stored: after a restart, a restore or a rename, a log is read from its
-//! start, and the journal tells which of its records the cluster has.
+//! Each poll reads only the appended bytes. Offsets are not persisted: after a restart, restore or rename, a log is
+//! re-read from the start and the journal filters out delivered records.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -24,24 +24,27 @@ use super::unread::is_data_file;
 use crate::state::at;
 
 const CHUNK_BYTES: u64 = 1 << 20;
-/// The most that is read from a log at once, because its records are then in memory. A portal writes about 20 MiB a day.
+/// Limits how much of a log is read at once, because the records are held in memory. A portal writes about 20 MiB a
+/// day.
 const UNREAD_BYTES_MAX: u64 = 256 << 20;
-/// A log counts as appended to if this many bytes are unchanged at both ends of the part that was read.
+/// A change counts as an append if this many bytes at both ends of the previously read data are unchanged.
 const EDGE_BYTES: u64 = 1024;
-/// A delivered log that has not changed for this long is entered in the journal, so that a restart does not read it again.
+/// A fully delivered log that has been idle this long is marked as done in the journal, so that a restart does not
+/// re-read it.
 const RETIRE_AFTER: Duration = Duration::from_secs(3600);
-/// If a pass is appended this far from its time in UTC, the portal is in another time zone.
+/// If an appended pass's timestamp, read as UTC, is further than this from the write time, the portal is in another
+/// time zone.
 const UTC_DIFFERENCE_MAX_MS: u64 = 30 * 60_000;
-/// Documentation and scripts may quote a log.
+/// Never treated as logs, although documentation and scripts may contain log excerpts.
 const NEVER_LOGS: [&str; 3] = ["*.md", "*.py", "*.toml"];
 
 /// The logs of one folder. Files are keyed by their names in the listing.
 #[derive(Debug, Default)]
 pub(super) struct Logs {
     tails: BTreeMap<String, Tail>,
-    /// Files that were no logs in this state.
+    /// File versions that were not recognised as logs.
     rejected: BTreeMap<String, Stamp>,
-    /// Finished records that the cluster lacks. They outlast their file, which a device may truncate at midnight.
+    /// Finished records awaiting delivery. They outlive their file, which a device may truncate at midnight.
     undelivered: BTreeMap<Stamp, Group>,
     /// [`Journal::rollbacks`] at the latest update.
     pub(super) rollbacks: u64,
@@ -51,7 +54,7 @@ pub(super) struct Logs {
 #[derive(Debug)]
 struct Tail {
     reader: LogReader,
-    /// The state of the file that was read to its end.
+    /// The last file version that was read to the end.
     stamp: Stamp,
     offset: u64,
     edges: [Vec<u8>; 2],
@@ -99,7 +102,7 @@ fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Stamp, Group)
 }
 
 impl Tail {
-    /// None if the file is no log.
+    /// Starts tailing a file, or returns `None` if it is not a log.
     fn start(file: &File, entry: &Entry, scanner: &Scanner) -> io::Result<Option<Self>> {
         let head = read_at(file, 0, entry.size.min(LOG_HEAD_BYTES as u64))?;
         let reader = LogReader::recognise(&head, entry.split().1, scanner.mapping.as_ref());
@@ -118,8 +121,8 @@ impl Tail {
         entry.size > self.offset && edges(file, self.offset).is_ok_and(|edges| edges == self.edges)
     }
 
-    /// Reads up to the listed size, whatever has been appended since, and returns the records that this finishes. After a failure
-    /// the edges do not match, so the next attempt starts anew.
+    /// Reads up to the listed size, ignoring later appends, and returns the newly finished records. After a failed
+    /// read, `edges` no longer matches, so the next attempt starts over.
     fn advance(&mut self, file: &File, entry: &Entry) -> io::Result<Vec<LogRecord>> {
         if entry.size - self.offset > UNREAD_BYTES_MAX {
             let why = format!(
@@ -149,8 +152,8 @@ impl Tail {
     }
 }
 
-/// Drops the history at the start of a log that was already in use at `since_ms`. A log with only older records was copied in
-/// on purpose, and is kept.
+/// Drops the leading records that predate `since_ms`. A log with only older records is left intact, since it must have
+/// been copied in deliberately.
 fn leave_out_old(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
     let is_old = |one: &LogRecord| one.record.captured_at_ms.is_some_and(|at| at < since_ms);
     let first_recent = records
@@ -165,7 +168,8 @@ fn leave_out_old(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
 }
 
 impl Logs {
-    /// Reads the changes of the logs for which `is_new` holds. Returns the records that `journal` lacks, and the first failure.
+    /// Reads changes from the logs that match `is_new`. Returns the records that are not in `journal`, and the first
+    /// failure.
     pub(super) fn update(
         &mut self,
         listing: &Listing,
@@ -194,7 +198,7 @@ impl Logs {
                 continue;
             }
             let result = self.read(entry, scanner, journal);
-            // A file that is not known to be a log is reported as unread, or as part of its scan.
+            // Report errors only for known logs. Other files are reported as unread, or as part of their scan.
             if self.contains(entry) {
                 failure = failure.or(at(&entry.path, "read the file", result).err());
             }
@@ -210,7 +214,7 @@ impl Logs {
         (groups.into_values().collect(), failure)
     }
 
-    /// Drops a read position. An alarm in its unfinished pass stays due.
+    /// Stops tailing a log. An unfinished pass that has an alarm is still queued for delivery.
     fn forget(&mut self, name: &str) {
         let unfinished = self.tails.remove(name).into_iter().flat_map(|tail| tail.unfinished);
         for group in unfinished.filter(|group| !group.record.alarms.is_empty()) {
@@ -248,7 +252,7 @@ impl Logs {
         }
         let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
         let is_off = latest_ms.is_some_and(|at| at.abs_diff(entry.written_ms) > UTC_DIFFERENCE_MAX_MS);
-        // An unfinished pass that `forget` kept must not overwrite its longer version.
+        // An unfinished pass queued by `remove_tail` must not overwrite its more complete version.
         let newer = || {
             records
                 .iter()
@@ -276,18 +280,18 @@ impl Logs {
         self.tails.contains_key(&entry.name)
     }
 
-    /// Whether a file is a log, or could not be examined yet.
+    /// Returns whether a file is a log, or might be one but has not been examined yet.
     pub(super) fn may_contain(&self, entry: &Entry) -> bool {
         may_be_log(entry) && !self.rejected.contains_key(&entry.name)
     }
 
-    /// Enters the idle logs whose records are all delivered in the journal.
+    /// Marks idle, fully delivered logs as done in the journal.
     pub(super) fn retire(&self, journal: &mut Journal, now: Instant) -> Result<(), Failure> {
         let mut idle = self.tails.values().filter(|tail| now - tail.changed_at >= RETIRE_AFTER);
         idle.try_for_each(|tail| journal.add_log(tail.stamp, tail.stamps()))
     }
 
-    /// The stamps of the finished records of each log.
+    /// Returns the fingerprints of each log's finished records.
     pub(super) fn record_stamps(&self) -> Vec<&[Stamp]> {
         self.tails.values().map(|tail| &tail.finished[..]).collect()
     }

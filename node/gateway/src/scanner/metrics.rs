@@ -1,10 +1,10 @@
-//! The gateway's metrics, for Prometheus.
+//! The scanner gateway's Prometheus metrics.
 
 use std::cell::Cell;
 
 use crate::metrics::{label, write_metric};
 
-/// Of one scanner.
+/// Counters and gauges for one scanner.
 #[derive(Debug, Default)]
 pub(super) struct Counts {
     pub(super) submitted: Cell<u64>,

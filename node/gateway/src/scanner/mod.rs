@@ -1,4 +1,4 @@
-//! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
+//! `portcullis scanner run` and `submit`: read the files of installed scanners and submit them to the cluster.
 
 mod arrivals;
 mod catch_up;
@@ -60,14 +60,14 @@ Example:
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Send a scan or a folder of scans once. Repeating it records nothing twice.
+    /// Submit a scan or a folder of scans once. Repeats create no duplicates.
     Submit(submit::SubmitArgs),
-    /// Bind a stopped gateway to a cluster that it refuses, such as production after it reached a test restore.
+    /// Bind a stopped gateway to a cluster it refuses, such as production after switching to a test restore.
     #[command(after_help = "\
 Example:
   portcullis scanner follow --config gateway.toml 5f0c1b7e9a3d4c62b8e1f4a7d2c9063b")]
     Follow {
-        /// ID of the cluster, as `cluster status` shows it. The gateway refuses its current cluster from then on.
+        /// Cluster ID, as shown by `cluster status`. The gateway refuses its previous cluster from then on.
         cluster_id: ClusterId,
         /// The gateway's configuration (TOML).
         #[arg(long, value_name = "FILE")]
@@ -81,7 +81,7 @@ Example:
     },
 }
 
-/// Runs one of these commands.
+/// Runs a scanner gateway command.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayCommand) -> Result<Exit, Failure> {
     match command {
         GatewayCommand::Submit(args) => Box::pin(submit::run(global, output, args)).await,
@@ -131,9 +131,10 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
     }
 }
 
-/// Watches one folder for a scanner without a key, as the demo does. `told` gets the name of each scan and the cluster's response.
+/// Watches one folder and submits its scans unsigned, as the demo does. Calls `on_submitted` with each scan's name and
+/// the cluster's response.
 ///
-/// If `state_dir` has a file `mapping.toml` at the start, records are read through it.
+/// If `state_dir` contains `mapping.toml` at startup, that mapping is used to parse records.
 pub async fn watch(
     cluster: Cluster,
     (name, folder): (&str, &Path),
@@ -145,7 +146,7 @@ pub async fn watch(
     let mapping = state_dir.join("mapping.toml");
     let scanner = Scanner {
         mapping: mapping.exists().then(|| read_mapping(&mapping)).transpose()?,
-        // A visitor copies whole files, and is waiting.
+        // Demo users copy in complete files and expect a quick result.
         incomplete: Duration::from_secs(2),
         ..Scanner::new(name, folder.to_owned())
     };
@@ -159,7 +160,7 @@ pub async fn watch(
     sender.fence.probing(Box::pin(watcher.run())).await
 }
 
-/// One line about one scan.
+/// Prints a result line for one scan.
 fn report(
     output: &mut Output,
     file: &str,

@@ -1,4 +1,4 @@
-//! Detects that a folder's share is not mounted. Its mount point then remains as a readable directory.
+//! Detects when a folder's network share is unmounted, which would otherwise look like an ordinary readable directory.
 
 use std::fs;
 use std::io;
@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use super::skipped::is_skipped;
 use crate::state::{at, read_if_present, replace};
 
-/// Where a folder is stored. Device numbers are left out, because they change with each mount.
+/// A folder's mount state. Device numbers are omitted, because they change with each mount.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Location {
-    /// As configured.
+    /// The folder path as configured.
     folder: String,
     mount_point: String,
     /// The readable shares that are mounted inside the folder.
@@ -42,7 +42,8 @@ impl Location {
         })
     }
 
-    /// A folder that was only emptied is no fault: it keeps its inode.
+    /// Describes any sign of an unmount since `before`. A folder that was merely emptied keeps its inode and is not a
+    /// fault.
     fn fault_since(&self, before: &Self) -> Option<String> {
         if self.mount_point != before.mount_point && Path::new(&before.mount_point).starts_with(&self.mount_point) {
             return Some(format!("{} is no longer mounted", before.mount_point));
@@ -59,13 +60,13 @@ impl Location {
     }
 }
 
-/// The mount points of a table in the format of fstab(5).
+/// Parses the mount points from a table in fstab(5) format.
 fn parse_table(table: &str) -> impl Iterator<Item = PathBuf> {
     let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
     rows.filter_map(|row| Some(PathBuf::from(row.split_whitespace().nth(1)?.replace("\\040", " "))))
 }
 
-/// The mount points below `folder`, except skipped ones, such as snapshots that are mounted on demand.
+/// Returns the mount points under `folder`, excluding skipped names such as snapshots that are mounted on demand.
 fn mounts_inside(table: &str, folder: &Path, ignore: &[String]) -> Vec<PathBuf> {
     let is_listed = |path: &Path| path.iter().all(|name| !is_skipped(&name.to_string_lossy(), ignore));
     parse_table(table)
@@ -73,7 +74,7 @@ fn mounts_inside(table: &str, folder: &Path, ignore: &[String]) -> Vec<PathBuf> 
         .collect()
 }
 
-/// The mount points at or above `folder`.
+/// Returns the mount points at or above `folder`, excluding `/`.
 fn mount_points(table: &str, folder: &Path) -> Vec<PathBuf> {
     parse_table(table)
         .filter(|point| point.parent().is_some() && folder.starts_with(point))
@@ -87,9 +88,9 @@ fn missing_mount(folder: &Path) -> Option<PathBuf> {
     read("/etc/fstab")?.into_iter().find(|point| !mounted.contains(point))
 }
 
-/// Fails if the folder is not the one that `state_file` describes, and otherwise updates that file.
+/// Fails if the folder appears to have been unmounted since `state_file` was written. Otherwise updates that file.
 ///
-/// `had_files` stands in for the file in the state directory of a release that did not write it.
+/// `had_files` is the fallback for state directories from releases that did not write `state_file`.
 pub(super) fn check(
     folder: &Path,
     ignore: &[String],
@@ -126,9 +127,9 @@ pub(super) fn check(
     replace(state_file, &at(state_file, "write the file", bytes)?)
 }
 
-/// A short access to the folder. It includes `statvfs`, which reaches the server even while the directory is cached.
+/// Checks that the folder responds. Includes `statvfs`, which reaches the server even if the directory is cached.
 pub(super) fn probe(folder: &Path) -> io::Result<()> {
-    // Not every file system supports it, so only its duration matters.
+    // Ignore the result: not every file system supports the call, and only its duration matters.
     let _ = rustix::fs::statvfs(folder);
     fs::read_dir(folder)?.next().transpose().map(drop)
 }

@@ -1,4 +1,4 @@
-//! Reads the files of a scan into a record of the API, within its limits.
+//! Builds a `ScanRecord` from the files of a scan, within the API's limits.
 
 #[cfg(test)]
 mod damage_tests;
@@ -16,20 +16,21 @@ use portcullis_wire::scan::{
 use super::groups::Group;
 use super::settings::Scanner;
 
-/// How much of a scan is sent. The lower levels are for a scan that keeps failing, so that it blocks no other.
+/// Selects which files to upload. A scan that keeps failing is retried with fewer files, so that it does not block
+/// other scans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Extent {
     Everything,
     /// Without photos and vendors' raw files.
     Essentials,
-    /// Without files.
+    /// No file contents.
     Notice,
 }
 
-/// A scan as it was read.
+/// A scan that has been read from disk for submission.
 pub(super) struct Prepared {
     pub(super) record: v1::ScanRecord,
-    /// An image or portal record lacks its end, or cannot be opened.
+    /// An image or portal record is truncated or cannot be opened.
     pub(super) is_truncated: bool,
     /// Reading a file failed, which may be temporary.
     pub(super) has_io_error: bool,
@@ -50,7 +51,8 @@ fn cut(text: &str) -> String {
     ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
 }
 
-/// A scanner may use a name or an id again, so the time or else the image is part of a scan's identity.
+/// Returns the scan's ID. Scanners may reuse names and IDs, so it includes the capture time or, failing that, the image
+/// digest.
 fn identity(group: &Group) -> Option<String> {
     if group.part.is_some() {
         return group.record.id.clone();
@@ -69,7 +71,7 @@ fn identity(group: &Group) -> Option<String> {
     })
 }
 
-/// The first portal record of a scan, if it can be read.
+/// Reads the scan's first portal record, if possible.
 fn portal_record(group: &Group) -> Option<Vec<u8>> {
     let (_, _, entry) = group.files.iter().find(|(_, kind, _)| *kind == FileKind::Portal)?;
     entry
@@ -79,16 +81,16 @@ fn portal_record(group: &Group) -> Option<Vec<u8>> {
         .ok()?
 }
 
-/// Copying a file gives it a new modification time, so that is the last resort.
+/// Returns the capture time. The mtime is the last resort, because copying a file can reset it.
 pub(super) fn captured_at_ms(group: &Group) -> u64 {
     let stated = group
         .record
         .captured_at_ms
         .or_else(|| portal_start_ms(&portal_record(group)?));
-    // Rewriting a record must not make its image newer.
+    // Use the earliest file time, so that rewriting a record does not make its image appear newer.
     let written = group.entries().map(|entry| entry.written_ms);
     let at = stated.or_else(|| written.chain(group.path_date_ms).min());
-    // The API takes an earlier time for seconds.
+    // The API would assume that a smaller value is in seconds.
     at.unwrap_or(0).max(100_000_000_000)
 }
 
@@ -98,7 +100,7 @@ fn lacks_background(group: &Group) -> bool {
         && pass().is_some_and(|pass| pass.background.is_none())
 }
 
-/// The files that are derived from a record. They are small enough for the reserve of a request.
+/// Returns the files generated from the record itself. They fit in the headroom reserved in each request.
 fn generated_files(group: &Group, extent: Extent) -> Vec<v1::ScanFile> {
     let of_log = group.part.iter().flat_map(|part| part.source.files());
     let files = group.record.measurements.iter().cloned().chain(of_log);
@@ -115,7 +117,7 @@ fn generated_files(group: &Group, extent: Extent) -> Vec<v1::ScanFile> {
     }))
 }
 
-/// None if a file has changed since it was listed.
+/// Reads a scan for submission. Returns `None` if a file has changed since it was listed.
 pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Option<Prepared> {
     let record = &group.record;
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
@@ -162,7 +164,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
                     has_io_error = true;
                 }
             }
-            // The node reports an image that is past the budget.
+            // Images over the decode budget are not checked here; the node reports them.
             let may_decode = !images::is_image(kind) || budget.charge(&content).is_ok();
             is_truncated = is_truncated || (may_decode && kind.is_interpreted() && is_incomplete(kind, &content));
             if content.len() as u64 > limit {

@@ -14,7 +14,8 @@ use portcullis_wire::scan::decode_record;
 use crate::fence::Fence;
 use crate::state::{at, create_private, replace};
 
-/// Uploading and interpreting a scan may take this long, unless `--timeout` is longer. A node's `limits.call_ms` bounds it too.
+/// Timeout for uploading and interpreting a scan, unless `--timeout` is longer. The node's `limits.call_ms` also
+/// applies.
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection to the cluster, with the gateway's key.
@@ -23,20 +24,20 @@ pub(super) struct Sender {
     key: Option<SigningKey>,
 }
 
-/// What the cluster knows of a scanner.
+/// A scanner's registration in the cluster.
 #[derive(Debug)]
 pub(super) struct Registration {
     pub(super) needs_signature: bool,
-    /// Every scanner has one from cluster version 6.
+    /// Always true from cluster version 6.
     pub(super) has_lane: bool,
     pub(super) cluster_id: String,
-    /// When its latest scan was recorded, by the cluster's clock.
+    /// When the scanner's latest scan was recorded, on the cluster's clock.
     pub(super) last_scan_at_ms: Option<u64>,
-    /// The same at the moment of the latest restore.
+    /// The value of `last_scan_at_ms` at the time of the latest restore.
     pub(super) restored_until_ms: Option<u64>,
 }
 
-/// The key in a state directory. The first call makes it.
+/// Loads the signing key from the state directory, generating it on first use.
 pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
     create_private(state_dir)?;
     let path = state_dir.join("gateway.key");
@@ -54,8 +55,8 @@ pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
     Ok(SigningKey::from_bytes(&secret))
 }
 
-/// Removes the fields that older nodes would drop, which would break the signature. An alarm then keeps a damaged record from
-/// releasing its container.
+/// Removes the fields that older nodes would drop, since that would invalidate the signature. Replaces the `damaged`
+/// flag with an alarm, so that a damaged record still cannot release its container.
 pub(super) fn downgrade_to_version_5(record: &mut v1::ScanRecord) {
     record.mentioned_containers.clear();
     if std::mem::take(&mut record.damaged) && !record.containers.is_empty() && record.alarms.is_empty() {
@@ -68,7 +69,7 @@ impl Sender {
         Self { fence, key }
     }
 
-    /// It fails unless the cluster can take writes.
+    /// Lists scanners with a quorum read, which fails unless the cluster can accept writes.
     async fn list(&self) -> Result<v1::ListScannersResponse, Failure> {
         let consistency = v1::Consistency::Quorum.into();
         self.fence
@@ -78,7 +79,7 @@ impl Sender {
             .await
     }
 
-    /// The registered scanners.
+    /// Returns the registered scanners.
     pub(super) async fn scanners(&self) -> Result<Vec<v1::ScannerDefinition>, Failure> {
         let listed = self.list().await?;
         Ok(listed.scanners.into_iter().filter_map(|one| one.definition).collect())
@@ -119,7 +120,7 @@ impl Sender {
             }
             (Some(_), None) => {
                 let what = format!("The records of {name} have to be signed by its gateway.");
-                Err(Failure::new(Exit::Denied, what).next("give that gateway's configuration: --config FILE"))
+                Err(Failure::new(Exit::Denied, what).next("pass that gateway's configuration: --config FILE"))
             }
         }
     }

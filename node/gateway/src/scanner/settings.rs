@@ -12,33 +12,34 @@ use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_scanner_name;
 use serde::Deserialize;
 
-/// A configuration file, checked.
+/// A validated configuration file.
 #[derive(Debug)]
 pub(super) struct Settings {
     pub(super) state_dir: PathBuf,
     pub(super) metrics: Option<SocketAddr>,
-    /// At its first start for a scanner, the gateway leaves out older files.
+    /// On the first start for a scanner, files older than this are skipped.
     pub(super) backfill: Duration,
     pub(super) scanners: Vec<Scanner>,
 }
 
-/// One scanner.
+/// The settings of one scanner.
 #[derive(Debug, Clone)]
 pub(super) struct Scanner {
     pub(super) name: String,
     pub(super) folder: PathBuf,
-    /// The directories above the listed files whose names may hold a date or number, each followed by a slash.
+    /// Parent directories, each with a trailing slash, prepended to listed paths when extracting dates and container
+    /// numbers.
     pub(super) enclosing: String,
     pub(super) mapping: Option<Mapping>,
-    /// The mapping holds only the gateway's time zone, so it does not imply that images come with records.
+    /// Set if `mapping` only carries the gateway's time zone, and so does not imply that images come with records.
     pub(super) has_default_mapping: bool,
     pub(super) setup: Setup,
-    /// Ends the name of a bare image of the low energy, before its extension. In lower case.
+    /// The lowercase file stem suffix that identifies a low-energy image without a record.
     pub(super) low_energy_suffix: Option<String>,
     pub(super) ignore: Vec<String>,
     /// A file is read once it has not changed for this long.
     pub(super) settle: Duration,
-    /// An incomplete record is submitted as it is once it has not changed for this long.
+    /// An incomplete record is submitted anyway once it has not changed for this long.
     pub(super) incomplete: Duration,
 }
 
@@ -76,12 +77,12 @@ enum WrittenOrder {
 }
 
 impl Scanner {
-    /// Whether the configuration implies that this scanner writes records beside its images.
+    /// Returns whether the configuration implies that this scanner writes records alongside its images.
     pub(super) fn expects_records(&self) -> bool {
         self.mapping.is_some() && !self.has_default_mapping
     }
 
-    /// With every default.
+    /// Creates a scanner with default settings.
     pub(super) fn new(name: &str, folder: PathBuf) -> Self {
         Self {
             name: name.to_owned(),
@@ -148,7 +149,7 @@ impl Settings {
         }
         if scanners.is_empty() {
             return Err(wrong(
-                "it has no scanner; add a table such as [scanners.north]".to_owned(),
+                "no scanner is configured; add a table such as [scanners.north]".to_owned(),
             ));
         }
         Ok(Self {
@@ -177,7 +178,7 @@ fn setup_of(written: &WrittenScanner) -> Result<Setup, &'static str> {
         .as_ref()
         .is_some_and(|suffix| suffix.is_empty() || low.is_none())
     {
-        return Err("low_energy_suffix: give a text such as \"_low\", and two energies in energies_mev");
+        return Err("low_energy_suffix: set a suffix such as \"_low\", and two energies in energies_mev");
     }
     if written
         .pixel_mm

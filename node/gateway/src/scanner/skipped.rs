@@ -1,8 +1,8 @@
-//! The names in a folder that are never scans.
+//! File and directory names to skip when listing a scanner's folder.
 
 use portcullis_scans::record::matches;
 
-/// Hidden files, and the names under which programs write or lock a file.
+/// Hidden files, lock files and partial transfers.
 const TEMPORARY: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
 /// Snapshots, recycle bins, thumbnails and other metadata of file servers and their clients. A wider pattern, such as `#*`, could hide
 /// a lane's directory.
@@ -39,7 +39,7 @@ const SERVER_FILES: [&str; 30] = [
     "*:zone.identifier",
 ];
 
-/// `name` is that of a file or directory, without its path.
+/// Returns whether to skip a file or directory. `name` is the last path component only.
 pub(super) fn is_skipped(name: &str, ignore: &[String]) -> bool {
     let is_match = |pattern: &&str| matches(pattern, name);
     TEMPORARY.iter().any(is_match)

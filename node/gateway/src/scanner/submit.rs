@@ -42,13 +42,13 @@ Examples:
 pub struct SubmitArgs {
     /// A record, an image, an N42 file, a daily file or table, or a folder of them.
     path: PathBuf,
-    /// The scanner that made them; by default the only one.
+    /// The scanner that produced the files. Optional if there is only one.
     #[arg(long, value_name = "NAME")]
     scanner: Option<String>,
     /// The gateway's configuration (TOML), for the scanner's settings and the signing key.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// A mapping (TOML) for records of another layout.
+    /// A mapping (TOML) for records in a custom layout.
     #[arg(long, value_name = "FILE")]
     mapping: Option<PathBuf>,
     /// Show how each scan would be read, and send nothing.
@@ -72,7 +72,7 @@ fn only<T>(all: Vec<T>, name: fn(&T) -> &str, wanted: Option<&str>, source: &str
         })
 }
 
-/// The part of a folder's path that the gateway would read, or else its last few directories.
+/// Returns `folder` relative to the scanner's watched folder, or its last few components if it is elsewhere.
 fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
     let watched = scanner
         .folder
@@ -89,7 +89,7 @@ fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
         .collect()
 }
 
-/// The paths of the mapping that match nothing in any of the records.
+/// Returns the mapping's paths that match nothing in any record.
 pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String> {
     let mut paths = scanner.mapping.as_ref().map(Mapping::paths).unwrap_or_default();
     for unmatched in groups.iter().filter_map(|group| group.record.unmatched_paths.as_ref()) {
@@ -98,11 +98,11 @@ pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String
     paths
 }
 
-/// The scans in a folder, or the one that a file belongs to.
+/// Returns all scans in a folder or, if `path` is a file, the scans that it belongs to.
 pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Failure> {
     let real = at(path, "open it", path.canonicalize())?;
     let (folder, depth) = match (real.is_dir(), real.parent()) {
-        // A record may name files in a directory beside it.
+        // A record may reference files in a subdirectory.
         (false, Some(parent)) => (parent, 1),
         _ => (&*real, DEPTH_MAX),
     };
@@ -123,7 +123,7 @@ pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Fai
         remark(plain(&unread::message(&unread)));
     }
     match groups.is_empty() {
-        true => Err(files::failure(path, "it has no scan")
+        true => Err(files::failure(path, "no scan found")
             .next("give an XML or JSON record, an image, an N42 or daily portal file, or a table with --mapping")),
         false => Ok(groups),
     }
@@ -189,7 +189,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
     Ok(Exit::Ok)
 }
 
-/// What the cluster will find unreadable, and how many containers the image shows.
+/// Decodes the record as the cluster would. Returns the read problems and the number of containers in the image.
 fn check(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
     let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
     let files = submission.files.iter().enumerate();

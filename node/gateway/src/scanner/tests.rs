@@ -190,7 +190,7 @@ fn after_a_restore_the_scans_since_its_backup_are_new_again() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
     let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = || Journal::open(root.path(), "north", 0).unwrap();
-    // They are recorded at 10, 20 and 30.
+    // The cluster records the three scans at times 10, 20 and 30.
     for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
         assert_eq!(open().follow(&registration("first", last)).unwrap(), 0);
         open().add(vec![entry.stamp], &registration("first", last)).unwrap();

@@ -1,5 +1,5 @@
-//! Finds data files that belong to no scan. One of them may be a portal's log in an unknown format, or a table without a mapping, and its
-//! owner would otherwise assume that it is screened.
+//! Reports data files that belong to no scan, such as a portal log in an unknown format or a table without a mapping.
+//! Operators would otherwise assume that these files are being screened.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -9,18 +9,18 @@ use portcullis_scans::record::matches;
 use super::groups::Group;
 use super::listing::{Entry, Listing};
 
-/// The names of files that are no scans by themselves, but may hold measurements.
+/// Files that are not scans by themselves but may contain measurements.
 const DATA_FILES: [&str; 2] = ["*.csv", "*.txt"];
-/// The same folder is reported at most this often.
+/// The minimum interval between reports for one folder.
 const REPORT_INTERVAL: Duration = Duration::from_secs(24 * 3600);
-/// A message names at most this many files.
+/// The maximum number of file names in a warning.
 const NAMES_SHOWN: usize = 3;
 
 pub(super) fn is_data_file(entry: &Entry) -> bool {
     DATA_FILES.iter().any(|pattern| matches(pattern, entry.split().1))
 }
 
-/// Returns the names of the data files for which `is_new` holds, and that none of `groups` has.
+/// Returns the names of the data files that match `is_new` and belong to none of `groups`.
 pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
     let taken = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.stamp));
     let unread = listing
@@ -29,14 +29,14 @@ pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&
     unread.map(|entry| entry.name.as_str()).collect()
 }
 
-/// The message about unread files, of which there is at least one.
+/// Formats the warning about unread files. `names` must not be empty.
 pub(super) fn message(names: &[&str]) -> String {
     let mut shown = names[..names.len().min(NAMES_SHOWN)].join(", ");
     if names.len() > NAMES_SHOWN {
         shown += &format!(" and {} more", names.len() - NAMES_SHOWN);
     }
     format!(
-        "Not screened, because no reader takes them: {shown}. A weighbridge's or camera's table needs a mapping with \
+        "Not screened, because their format is not recognised: {shown}. A weighbridge's or camera's table needs a mapping with \
          `time` and either `gross_mass` or `camera`, and a header with the mapped columns. A portal must write N42 or Rapiscan \
          daily files. See docs/reference/device-files.md. Add files without measurements to `ignore`."
     )
@@ -45,13 +45,14 @@ pub(super) fn message(names: &[&str]) -> String {
 /// Decides when a watched folder's unread files are reported.
 #[derive(Debug, Default)]
 pub(super) struct UnreadFiles {
-    /// By name, because a file that grows keeps nothing else.
+    /// Keyed by name, because a growing file's size and mtime keep changing.
     first_seen: BTreeMap<String, Instant>,
     reported_at: Option<Instant>,
 }
 
 impl UnreadFiles {
-    /// Takes the result of [`find`], and returns the files to report now. Each first waits for `grace`, as its record may still come.
+    /// Takes the result of [`find`] and returns the files to report now. Files seen for less than `grace` are excluded,
+    /// since their record may still arrive.
     pub(super) fn due<'a>(&mut self, names: &[&'a str], grace: Duration, now: Instant) -> Vec<&'a str> {
         let since = |name: &str| self.first_seen.get(name).copied().unwrap_or(now);
         let mut due = Vec::from_iter(names.iter().copied().filter(|name| now - since(name) >= grace));

@@ -1,4 +1,5 @@
-//! Watches one scanner's folder, and submits each scan once it is complete. The folder is the buffer while the link is down.
+//! Watches one scanner's folder and submits each scan once it is complete. While the cluster is unreachable, scans stay
+//! queued in the folder.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -27,41 +28,41 @@ use super::{arrivals, mount};
 use crate::state::repeat;
 
 const POLL: Duration = Duration::from_millis(250);
-/// An idle gateway checks its registration and the cluster id this often.
+/// Interval at which an idle gateway checks its registration and the cluster ID.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// A round lasts this many times as long as its listing, but pauses for at most [`PAUSE_MAX`].
+/// Throttles polling: each round is padded to this multiple of its listing time, by sleeping for at most [`PAUSE_MAX`].
 const IDLE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
-/// A share counts as hung if a probe takes longer.
+/// A share counts as hung if a probe takes longer than this.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The deepest directory that is read.
+/// The maximum directory depth to list.
 pub(super) const DEPTH_MAX: usize = 16;
-/// After so many failures with a working cluster, less of a scan is sent.
+/// After this many failed submissions to a healthy cluster, a scan drops to the next lower upload level.
 const FAILURES_PER_EXTENT: u32 = 2;
-/// A scan that was sent in part is tried in full again.
+/// Backoff for retrying the full upload of a partially submitted scan.
 const RETRY_IN_FULL: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
 /// A truncated file that does not change is checked again after this long.
 const RECHECK: Duration = Duration::from_secs(2);
-/// While many scans are submitted, the backlog is recomputed this often.
+/// Interval between backlog updates during a long batch of submissions.
 const BACKLOG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Is told the name of each scan that the cluster has taken, its record, and the response.
+/// Called with the name, record and response of each scan that the cluster accepts.
 pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanResponse) -> Result<(), Failure>;
 
-/// What is known about a folder between two rounds.
+/// A folder's state, carried from one polling round to the next.
 #[derive(Debug)]
 struct Folder {
     journal: Journal,
     index: Index,
-    /// The files that every poll examines: those of pending scans, open logs and unread data files.
+    /// Files checked on every poll: those of pending scans, active logs and unread data files.
     watched: Listing,
     is_unmounted: bool,
     parsed: Parsed,
     logs: Logs,
-    /// Everything that the folder had at this time has been found, and every log could be read.
+    /// All files present at this instant have been found, and every log was readable.
     listed_at: Option<Instant>,
-    /// The scans that are not in the journal, by the stamps of their files.
+    /// Scans that are not in the journal yet, keyed by their files' fingerprints.
     pending: BTreeMap<Vec<Stamp>, Pending>,
     unread: UnreadFiles,
     /// The number of unread files that the next heartbeat has to report.
@@ -71,12 +72,12 @@ struct Folder {
 #[derive(Debug)]
 struct Pending {
     files: Vec<Entry>,
-    /// By this process's clock, which a file server's need not match.
+    /// When the scan was first seen. Uses the local clock, since the file server's may differ.
     since: Instant,
     captured_at_ms: u64,
     not_before: Instant,
     failures: u32,
-    /// How often the cluster has taken only a part of it.
+    /// The number of accepted submissions that omitted some files.
     partial: u32,
 }
 
@@ -85,19 +86,19 @@ pub(super) struct Watcher<'a> {
     sender: &'a Sender,
     counts: &'a Counts,
     report: Report<'a>,
-    /// Taken while it is being listed.
+    /// `None` during a round, which moves the state to a blocking thread for the listing.
     folder: Option<Folder>,
     next_check: Instant,
     health: Rc<FolderHealth>,
 }
 
-/// A share that hangs must not stop the other scanners.
+/// Runs file I/O on the blocking pool, so that a hung share does not stall other scanners.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Failure> {
     let done = tokio::task::spawn_blocking(work).await;
     done.map_err(|error| Failure::new(Exit::Error, format!("reading the folder failed: {error}")))
 }
 
-/// Reports a hung share, which the watcher cannot do while it is blocked. At most one probe is under way.
+/// Detects and reports a hung share, which the blocked watcher cannot do itself. At most one probe is in flight.
 async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &Counts) -> T {
     loop {
         let folder = scanner.folder.clone();
@@ -138,14 +139,14 @@ impl Folder {
         }
     }
 
-    /// The cluster has at least a part of every record that the folder had this long ago.
+    /// Returns the delivery lag: every record that was in the folder this long ago has been at least partly submitted.
     fn backlog(&self, now: Instant, now_ms: u64) -> Option<Duration> {
-        // The records that a restore has lost are pending only after the next listing.
+        // Records lost in a restore only become pending after the next listing.
         if self.logs.rollbacks != self.journal.rollbacks {
             return None;
         }
         let missing = self.pending.values().filter(|pending| pending.partial == 0);
-        // A device's clock may be ahead, so the time in the folder counts too.
+        // A device's clock may be ahead, so also consider how long the scan has been pending.
         let ages =
             missing.map(|one| Duration::from_millis(now_ms.saturating_sub(one.captured_at_ms)).max(now - one.since));
         Some(ages.fold(now - self.listed_at?, Duration::max))
@@ -157,9 +158,9 @@ impl Folder {
         self.journal.add_aliases(files.iter().flatten())
     }
 
-    /// Polls the folder, and adds its new files to `watched`. Returns what could not be listed.
+    /// Polls the folder and adds new files to `watched`. Returns the first non-fatal mount or listing error.
     fn poll(&mut self, scanner: &Scanner) -> Result<Option<Failure>, Failure> {
-        // After a restore any file may be new again, and recovery must not rely on a sweep that is still under way.
+        // After a restore any file may be new again, so list from scratch instead of relying on an unfinished sweep.
         if self.logs.rollbacks != self.journal.rollbacks {
             self.index = Index::default();
         }
@@ -169,7 +170,7 @@ impl Folder {
         let (new, old) = match arrivals::classify(&changes, listing, &mut self.journal, scanner) {
             Ok(classified) => classified,
             Err(failure) => {
-                // The next poll has to find these changes again.
+                // Reset the index so that the next poll finds these changes again.
                 self.index = Index::default();
                 return Err(failure);
             }
@@ -186,7 +187,7 @@ impl Folder {
             remark(format!(
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
-            // Later, they may be new scans from a slow clock.
+            // After the first start, skipped files may be new scans with a slow clock, so report them.
             self.unread_to_report += if is_first_start { 0 } else { old };
         }
         if let Some(failure) = self.index.too_deep.take() {
@@ -210,7 +211,7 @@ impl Folder {
         Ok(mounted.err().or(self.index.failure()))
     }
 
-    /// Stops watching the files that need nothing more unless they change.
+    /// Removes files from `watched` that need no further work unless they change.
     fn prune_watched(&mut self, groups: &[Group]) {
         let open = self.watched.values().filter(|entry| match self.journal.is_new(entry) {
             true => may_start_scan(entry) || unread::is_data_file(entry) || self.logs.may_contain(entry),
@@ -220,7 +221,7 @@ impl Folder {
         self.watched = open.chain(of_scans).collect();
     }
 
-    /// The scans that are not in the journal, and what could not be listed.
+    /// Polls the folder. Returns the scans that are not in the journal, and the first non-fatal error.
     fn look(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
         let began = Instant::now();
         let unlisted = self.poll(scanner)?;
@@ -240,7 +241,7 @@ impl Folder {
                 files: group.entries().cloned().collect(),
                 since: now,
                 captured_at_ms: captured_at_ms(group),
-                // A log never settles, and its records have their own ends.
+                // No settle time for logs: they change constantly, and the end of each record is detectable.
                 not_before: if group.part.is_some() {
                     now
                 } else {
@@ -287,7 +288,7 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Returns only when nobody reads the output any more.
+    /// Runs until the output is closed.
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
         let probes = Box::pin(probe_forever(&scanner, &health, self.counts));
@@ -327,7 +328,7 @@ impl<'a> Watcher<'a> {
                 self.check(&mut folder.journal).await?;
                 self.next_check = began + CHECK_INTERVAL;
             }
-            // Scans that the cluster has in part may fail again, so they come last, one in a round.
+            // Partially submitted scans may fail again, so retry at most one per round, after all others.
             let pending = |group: &Group| &folder.pending[&group.stamps()];
             let (mut due, partial): (Vec<_>, Vec<_>) = groups.into_iter().partition(|one| pending(one).partial == 0);
             due.extend(partial.into_iter().find(|one| pending(one).not_before <= began));
@@ -365,7 +366,6 @@ impl<'a> Watcher<'a> {
         Ok(registration)
     }
 
-    /// Submits a scan if it is due.
     async fn offer(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
         let key = group.stamps();
         let Some(pending) = folder
@@ -384,7 +384,7 @@ impl<'a> Watcher<'a> {
             1 => Extent::Essentials,
             _ => Extent::Notice,
         };
-        // While the link is down, this fails before anything is read or counted.
+        // If the cluster is unreachable, fail here, before reading files or counting a failed submission.
         let registration = self.check(&mut folder.journal).await?;
         let (name, scanner) = (group.name(), Arc::clone(&self.scanner));
         let reading = blocking(move || prepare(&group, &scanner, extent));
@@ -399,7 +399,7 @@ impl<'a> Watcher<'a> {
             Ok(response) => response,
             Err(mut failure) => {
                 self.counts.errors.update(|count| count + 1);
-                // Sending fewer files helps neither with a missing permission nor with a full inbox.
+                // Sending fewer files would not fix a missing permission or a full lane inbox.
                 let may_be_the_files = failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
                 pending.failures += u32::from(self.sender.check(&self.scanner.name).await.is_ok() && may_be_the_files);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);

@@ -1,4 +1,4 @@
-//! One certificate revocation list (RFC 5280, section 5), of version 1 or 2.
+//! Parses version 1 and version 2 certificate revocation lists (RFC 5280, section 5).
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -11,7 +11,7 @@ use x509_cert::time::Time;
 
 use super::fields;
 
-/// The encoded object identifiers of extensions, below 2.5.29.
+/// DER-encoded extension OIDs under 2.5.29.
 const CRL_NUMBER: &[u8] = &[0x55, 0x1d, 20];
 const DELTA_INDICATOR: &[u8] = &[0x55, 0x1d, 27];
 const DISTRIBUTION_POINT: &[u8] = &[0x55, 0x1d, 28];
@@ -33,11 +33,11 @@ impl Number {
     }
 }
 
-/// A parsed list, whose signature may be anybody's.
+/// A parsed CRL. Parsing does not verify the signature.
 #[derive(Debug)]
 pub(super) struct List {
     pub(super) der: Vec<u8>,
-    /// The encoded name.
+    /// The DER-encoded issuer name.
     pub(super) issuer: Vec<u8>,
     /// The encoded issuing distribution point; empty if the list covers all certificates of its issuer.
     pub(super) scope: Vec<u8>,
@@ -47,14 +47,14 @@ pub(super) struct List {
     pub(super) this_update: SystemTime,
     pub(super) next_update: Option<SystemTime>,
     pub(super) serials: HashSet<Number>,
-    /// It is indirect, or has a critical extension that is not understood.
+    /// Set if the CRL is indirect or has an unknown critical extension.
     pub(super) is_unsupported: bool,
 }
 
 impl List {
     pub(super) fn parse(der: &[u8]) -> Option<Self> {
         let signed = fields(*fields(AnyRef::from_der(der).ok()?)?.first()?)?;
-        // A list of version 1 has no version field. The signature algorithm comes before the issuer.
+        // Skip the version (absent in version 1) and the signature algorithm to reach the issuer.
         let mut rest = signed
             .into_iter()
             .skip_while(|field| field.tag() == Tag::Integer)
@@ -104,7 +104,8 @@ impl List {
         Some(())
     }
 
-    /// Whether it may replace another list of its series. Lists of the same number and second are told apart by their entries.
+    /// Returns whether this CRL may replace `other` from the same series. If the numbers and issue times are equal, it
+    /// must contain all entries of `other`.
     pub(super) fn supersedes(&self, other: &Self) -> bool {
         let numbers = self.number.as_ref().zip(other.number.as_ref());
         let by_number = numbers.map_or(Ordering::Equal, |(own, other)| own.cmp(other));

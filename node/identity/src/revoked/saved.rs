@@ -1,6 +1,6 @@
-//! The accepted lists on disk, so that a restart is no way back to an older one.
+//! Persists the accepted CRLs, so that a restart cannot roll back to an older CRL.
 //!
-//! The file is a DER sequence in which each list follows the certificate of its signer.
+//! The file is a DER sequence in which each CRL is preceded by its signer's certificate.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -13,7 +13,7 @@ use x509_cert::der::{Decode as _, Encode as _, Tag};
 use super::{List, Revocations, Signer, Verified, fields};
 
 impl Revocations {
-    /// The state to [`update`](Self::update) at a start; empty if the file does not exist.
+    /// Loads the saved CRLs at startup, as the base for [`update`](Self::update). A missing file yields an empty state.
     pub(crate) fn load(path: &Path) -> Result<Self, String> {
         let accepted = match fs::read(path) {
             Ok(content) => decode(&content).ok_or_else(|| {
@@ -29,7 +29,7 @@ impl Revocations {
         })
     }
 
-    /// Replaces the file atomically and durably. Without an accepted list, it stays as it is.
+    /// Replaces the file atomically and durably. Does nothing if no CRL has been accepted.
     pub(crate) fn save(&self, path: &Path) -> Result<(), String> {
         if self.accepted.is_empty() {
             return Ok(());

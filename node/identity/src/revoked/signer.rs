@@ -1,4 +1,4 @@
-//! The CA certificates that verify revocation lists.
+//! Verifies CRL signatures against CA certificates.
 
 use x509_cert::Certificate;
 use x509_cert::der::asn1::AnyRef;
@@ -11,7 +11,7 @@ use super::list::List;
 #[derive(Debug, Clone)]
 pub(super) struct Signer {
     pub(super) der: Vec<u8>,
-    /// The encoded name.
+    /// The DER-encoded subject name.
     pub(super) subject: Vec<u8>,
     /// The encoded `SubjectPublicKeyInfo`.
     pub(super) key: Vec<u8>,
@@ -41,7 +41,7 @@ impl Signer {
         })
     }
 
-    /// The trusted CAs, and those of the candidates that are intermediate CAs below them.
+    /// Returns `trusted` plus the intermediate CAs in `candidates` that chain up to them.
     pub(super) fn trusted(mut trusted: Vec<Self>, mut candidates: Vec<Self>) -> Vec<Self> {
         candidates.retain(|candidate| candidate.is_ca);
         let mut next = 0;
@@ -56,7 +56,7 @@ impl Signer {
         self.may_sign_lists && self.subject == list.issuer && self.verify(&list.der).is_some()
     }
 
-    /// Checks the signature of a certificate or a list; both have the same outer structure.
+    /// Verifies the signature of a certificate or CRL. Both have the same outer structure.
     fn verify(&self, signed: &[u8]) -> Option<()> {
         let [content, algorithm, signature] = fields(AnyRef::from_der(signed).ok()?)?[..] else {
             return None;

@@ -81,7 +81,7 @@ impl Picture {
         }
     }
 
-    /// Applies a curve on grey values from 0 to 1.
+    /// Applies a tone curve to grey values normalised to the range 0 to 1.
     fn mapped(&self, curve: impl Fn(f64) -> f64) -> Self {
         let table: [u8; 256] = std::array::from_fn(|grey| (255.0 * curve(grey as f64 / 255.0)).round() as u8);
         Self {
@@ -104,7 +104,7 @@ impl Picture {
         .concat()
     }
 
-    /// Uncompressed, with the directory first. Offsets have `offset_bytes`: 4, or 8 in BigTIFF.
+    /// Encodes an uncompressed TIFF with the tag directory first. `offset_bytes` is 4, or 8 for BigTIFF.
     fn tiff(&self, sample_bytes: usize, white_is_zero: bool, offset_bytes: usize) -> Vec<u8> {
         const DATA_AT: usize = 256;
         let mut file = match offset_bytes {
@@ -162,7 +162,7 @@ fn gzipped(file: &[u8]) -> Vec<u8> {
 
 #[derive(Debug, Default, PartialEq)]
 struct Outcome {
-    /// The evidence of one of the folder's scans would release the container.
+    /// At least one scan in the folder would release the container.
     releases: bool,
     is_suspicious: bool,
     /// The gateway would wait for the rest of a file.
@@ -181,7 +181,7 @@ fn screen_image(extension: &str, file: &[u8]) -> Outcome {
     screen(&[(".xml", &record(extension)), (&format!(".{extension}"), file)])
 }
 
-/// Each file is named by its suffix to the record's id.
+/// Screens a folder of `(suffix, content)` files. Each file name is the record ID followed by the suffix.
 fn screen(files: &[(&str, &[u8])]) -> Outcome {
     let folder = tempfile::tempdir().unwrap();
     for (suffix, content) in files {
@@ -255,7 +255,7 @@ fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
 }
 
 fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
-    // Both slight and extreme changes are frequent.
+    // This distribution favours both slight and extreme changes.
     let amount = (noise.unit() * std::f64::consts::FRAC_PI_2).sin().powi(2);
     let (kind, changed) = match below(noise, 6) {
         0 => ("black raised", picture.mapped(|grey| amount + grey * (1.0 - amount))),
@@ -360,7 +360,7 @@ fn each_defect_is_named_and_makes_the_evidence_inconclusive() {
         }
     }
     assert!(screen_image("pgm", &Picture::sample("hidden").mapped(pale).pgm()).is_suspicious);
-    // A dead row, a border, and columns without beam.
+    // These are tolerated: a dead row, a border, and columns where the beam was off.
     for (columns, rows) in [(0..920, 90..91), (0..920, 245..255), (0..20, 0..255)] {
         assert_eq!(
             screen_image("pgm", &honest.painted(columns, rows, 0).pgm()).unreadable,
@@ -406,7 +406,7 @@ fn zeros_in_a_compressed_tiff_are_damage_even_if_they_decode() {
     strip.write_all(&honest.greys).unwrap();
     let strip = strip.finish().unwrap();
     let mut file = [&honest.tiff(1, false, 4)[..256], &strip].concat();
-    // The values of the compression and byte count tags.
+    // Patch the compression and byte count tags.
     file[54] = 8;
     file[102..106].copy_from_slice(&(strip.len() as u32).to_le_bytes());
     assert!(!is_incomplete(FileKind::Image, &file));

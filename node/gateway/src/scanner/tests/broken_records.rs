@@ -1,4 +1,5 @@
-//! Whatever is wrong with a record or its mapping, its image is analysed, and no alarm or number is lost in silence.
+//! Tests that a broken record or mapping never prevents image analysis, and never silently drops an alarm or container
+//! number.
 
 use portcullis_scans::record::{Mapping, RECORD_BYTES_MAX};
 use rand::rngs::StdRng;
@@ -36,7 +37,7 @@ fn read(extension: &str, record: &[u8]) -> v1::ScanRecord {
     let (_root, mut scanner) = folder(&[(&name, record), ("77000001S.png", THREAT), ("77000001_door.jpg", JPEG)]);
     scanner.mapping = Some(Mapping::parse(JSON_MAPPING).unwrap());
     let [group] = &groups(&scanner)[..] else {
-        panic!("not one scan: {}", String::from_utf8_lossy(record));
+        panic!("expected exactly one scan: {}", String::from_utf8_lossy(record));
     };
     let mut record = prepare(group, &scanner, Extent::Everything).unwrap().record;
     decode_record(record.clone()).unwrap();

@@ -14,7 +14,7 @@ use crate::scanner::index::list;
 const TICKETS: &str = include_str!("../../../../../docs/samples/weighbridge.csv");
 const MAPPING: &str = include_str!("../../../../../docs/samples/weighbridge.toml");
 
-/// A watched folder, and a stand-in for the cluster that accepts every record.
+/// A watched folder with a fake cluster that accepts every record.
 struct Site {
     root: TempDir,
     scanner: Scanner,
@@ -119,7 +119,7 @@ fn only_appended_bytes_are_read_even_if_the_file_grows_after_it_is_listed() {
     let text = String::from_iter((0..50).map(|minute| pass(minute, "GS")));
     site.append("20260301.txt", &text);
     assert_eq!(site.deliver().len(), 50);
-    // Reading the middle again would find this alarm.
+    // Insert an alarm mid-file. It is found only if old bytes are re-read.
     let changed = text.replace(&pass(25, "GS"), &pass(25, "GA")) + &pass(50, "GS");
     fs::write(site.scanner.folder.join("20260301.txt"), changed).unwrap();
     let (listing, _) = list(&site.scanner.folder, 0, &[]).unwrap();

@@ -1,4 +1,4 @@
-//! Archives, moves, mounts and clocks.
+//! Tests for file server behaviour: old archives, moved files, unmounts and clock skew.
 
 use std::time::UNIX_EPOCH;
 
@@ -16,7 +16,7 @@ impl Site {
         fs::File::open(path).unwrap().set_modified(modified).unwrap();
     }
 
-    /// Delivers every scan, and returns the names of each one's files.
+    /// Marks every pending scan as delivered and returns each scan's file names, joined by spaces.
     fn take(&mut self) -> Vec<String> {
         let mut scans = Vec::new();
         for group in self.look() {
@@ -166,7 +166,7 @@ fn a_restore_that_loses_no_file_still_needs_a_new_listing() {
 
 #[test]
 fn a_wrong_clock_neither_hides_a_scan_nor_dates_it_in_the_future() {
-    // Every time on the server is before the gateway's first start.
+    // All server timestamps predate the gateway's first start.
     let mut site = Site::new("", time::now() + 9 * DAY_MS);
     site.look();
     site.append("behind.png", "a");
